@@ -49,8 +49,8 @@ export const sessionsMax = 1024;
 export const sessionTableBytesMax = 268_435_456;
 
 /**
- * Maximum requests queued at the primary. A client gets `Overloaded` if the queue is full, or if its own requests fill
- * half of it.
+ * Maximum requests queued at the primary. A client gets `Overloaded` if the queue is full, or if it would hold more
+ * places than are still free, so one client can fill at most half.
  */
 export const requestQueueMax = 4096;
 

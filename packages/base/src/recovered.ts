@@ -5,8 +5,8 @@ import type { PrepareHeader } from './prepare.ts';
 export interface RecoveredSlot {
   readonly op: Op;
   /**
-   * The id that this op's prepare should have, or null if unknown. It comes from the ids saved when the last view's log
-   * was installed, from a record written in that view, or from the next op's parent link.
+   * The id that this op's prepare should have, or null if unknown. It comes from the ids saved at the last view change,
+   * from a record written in the log view, or from the next op's parent link.
    */
   readonly id: Checksum | null;
   /** The header with that id, where an intact one was found. */

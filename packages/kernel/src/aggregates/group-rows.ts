@@ -18,19 +18,22 @@ import {
   shownCells,
 } from './group.ts';
 
-/** What the keys of one aggregate's values in one group start with. */
+/** The key prefix under which `frequencies` stores the values that the aggregate at `index` has seen in one group. */
 export const valuesPrefix = (groupKey: string, index: number): string => groupKey + String.fromCharCode(index);
 
 /** A projection's groups, which read as rows. Only the edit that owns the projection may change them. */
 export class GroupRows implements SortedMap<StoredRow> {
-  /** By the key parts of the `by` columns. */
+  /** Each group's cells, keyed by the encoded values of its `groupBy` columns. */
   groups: CellMap;
   /**
    * By `valuesPrefix` and a value's key part: the number of rows with that value and, for `min` and `max`, the value.
    */
   frequencies: CellMap;
   private readonly grouping: Grouping;
-  /** The version of every group. It cannot be a member row's version, because that row may be removed. */
+  /**
+   * The `$version` that every group shows. A group cannot take the version of one of its rows, because that row may be
+   * removed later.
+   */
   private readonly version: number;
 
   constructor(grouping: Grouping, version: number, from?: GroupRows) {
@@ -101,7 +104,7 @@ export class GroupRows implements SortedMap<StoredRow> {
     return bytes;
   }
 
-  /** Returns the change in the bytes of the kept values. */
+  /** Adds a row to the group's aggregates, or removes it. Returns the change in the bytes counted for `frequencies`. */
   private changeAggregates(key: string, group: Cell[], row: readonly Cell[], by: 1 | -1, edit: Edit): number {
     const { grouping } = this;
     changeTotals(grouping, group, row, by);
@@ -124,7 +127,10 @@ export class GroupRows implements SortedMap<StoredRow> {
     return by * bytes;
   }
 
-  /** The key part of the row's value, if this aggregate keeps it. */
+  /**
+   * The row's value for the aggregate at `index`, encoded as in a key. Null if the value is null, or unless the
+   * aggregate tracks distinct values (`min`, `max` and `countDistinct`).
+   */
   private keptPart(index: number, row: readonly Cell[]): string | null {
     const fold = this.grouping.folds[index] as Fold;
     const cell = keepsValues(fold) ? (row[fold.place] as Cell) : null;

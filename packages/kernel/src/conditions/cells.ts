@@ -13,7 +13,10 @@ import {
 import { cellAt, type Layout } from '../rows/columns.ts';
 import { type Comparable, comparableAt, compareValues } from './comparable.ts';
 
-/** Holds the cells of a row that is not stored with all of them packed. */
+/**
+ * A shared buffer into which a row is packed again if its cells cannot be read in place, such as a row that lacks a
+ * newer column.
+ */
 const repacked = new PackedWriter();
 
 /**
@@ -23,7 +26,10 @@ const repacked = new PackedWriter();
 export class Cells {
   memory: Packed = repacked;
   data: DataView = repacked.data;
-  /** By place. Only the places given to the constructor are set. */
+  /**
+   * The offset in `data` of each cell of the loaded row, by column index. Valid only for the columns given to the
+   * constructor.
+   */
   readonly offsets: number[] = [];
   /** Bytes of text that have been compared, copied or decoded, as a measure of work. */
   bytesRead = 0;
@@ -50,8 +56,8 @@ export class Cells {
     const { offsets } = this;
     const { bytes, data } = memory;
     const to = from + data.getInt32(from - valueLengthBytes);
-    // A negative version is followed by the expiry time.
-    // The loop repeats `cellEnd`, because it is the innermost of every scan.
+    // The cells begin after the 8-byte version and, if that is negative, an 8-byte expiry time. The loop inlines
+    // `cellEnd` for speed, because it is the innermost loop of every scan.
     let at = from + (data.getInt8(from) < 0 ? 16 : 8);
     for (let place = 0; place < offsets.length; place++) {
       if (at >= to) return this.repack(new RowView(memory, from, 0));

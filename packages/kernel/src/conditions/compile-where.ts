@@ -46,8 +46,8 @@ type CompileRelated = (name: string, given: unknown) => Compiled | undefined;
 const shortListMax = 8;
 
 /**
- * Whether an `in` list is searched rather than compared one by one. Earlier protocol versions never search, which must
- * stay so because the work of a query in the log is replicated behaviour.
+ * Whether an `in` list is searched, by bisection or in a set, rather than compared one by one. Before protocol version
+ * 3 it never is. That must not change, because the work counted for a query in the log can decide its outcome.
  */
 const isSearched = (length: number, version: number): boolean => length > shortListMax && rulesIn(version).hasLongLists;
 
@@ -62,7 +62,10 @@ interface Target {
   readonly version: number;
 }
 
-/** Undefined if the column's type does not take the value. Every column can be compared with null. */
+/**
+ * Converts a value that a condition compares with to a cell, or returns undefined if it does not fit the column's type.
+ * Null is accepted for every column.
+ */
 const cellOf = ({ column, version }: Target, value: Value): Cell | undefined =>
   value === null ? null : soughtCell(column.type, value, version);
 
@@ -127,7 +130,7 @@ function compileComparison(target: Target, operator: Operator, value: Value): Co
   return ok(testOf(place, operator, operandOf(column, cell), comparableOf(column.type, cell)));
 }
 
-/** Turns a test for equal values into its opposite, if the operator asks for different ones. */
+/** Wraps an equality test in `not` if the operator asks for unequal values, as `ne` does. */
 function negatedFor(operator: Operator, test: Compiled): Compiled {
   const { kind, accepts } = operators[operator];
   return test.ok && kind === 'equality' && accepts !== equal ? ok(not(test.value)) : test;

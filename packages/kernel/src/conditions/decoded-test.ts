@@ -12,10 +12,14 @@ export interface DecodedTest {
   readonly kind: 'decoded';
   readonly place: number;
   readonly steps: readonly Step[];
-  /** An `equality` test passes equal values, whatever its operator accepts. */
+  /**
+   * The operator's rules. A test of kind `equality` always passes equal values; for an operator such as `ne`, the
+   * compiler wraps the test in `not`.
+   */
   readonly rules: OperatorRules;
   /**
-   * The test passes if it does for any operand. Text is folded for `ignoreCase`, and is a byte string for an ordering.
+   * The scalar values to compare with; one match is enough. Text is case-folded for `ignoreCase`, and is held as UTF-8
+   * bytes for an ordering operator such as `lt`.
    */
   readonly operands: readonly Scalar[];
   /** The operands that are lists or objects, as canonical text. They are compared exactly, and have no order. */
@@ -65,7 +69,7 @@ function order({ operands: [operand] }: DecodedTest, value: JsonValue): number {
   return compareValues(Number(value), Number(operand));
 }
 
-/** `fold` is applied to the value's text. */
+/** Whether a decoded value passes the test. `fold` normalizes the case of the value's text for `ignoreCase`. */
 export function passesDecoded(test: DecodedTest, value: JsonValue, fold: Fold): boolean {
   const { kind, accepts = 0, finds, findsItems } = test.rules;
   if (kind === 'equality') return isEqual(test, value, fold);

@@ -61,8 +61,9 @@ function pinnedSpelling(table: Named, name: string): string {
 }
 
 /**
- * Respells each path with its first step in brackets. A projection's condition is compiled again whenever a checkpoint
- * is read, and a column named `meta.city` that was added in between must not change its meaning.
+ * Rewrites each JSON path with its first step in brackets, so `meta.city` becomes `meta["city"]`. A projection's
+ * condition is compiled again whenever a checkpoint is read, and a column named `meta.city` that was added in between
+ * must not change its meaning.
  */
 export const withPinnedPaths = (table: Named, where: Where): Where =>
   renameConditions(where, (name) => pinnedSpelling(table, name));

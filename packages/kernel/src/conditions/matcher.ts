@@ -34,7 +34,10 @@ export function comparisonsIn(predicate: Predicate): number {
 /** Evaluates a condition on rows. */
 export class Matcher {
   readonly cells: Cells;
-  /** The work per row beyond that of a scan with a few conditions on its first columns. */
+  /**
+   * The additional work to charge per row for a costly condition. The basic charge for scanning a row covers only a few
+   * tests on its first columns.
+   */
   readonly extraWork: number;
   readonly predicate: Predicate;
   private readonly columns: readonly Column[];
@@ -45,7 +48,9 @@ export class Matcher {
   private folding: Folding = 'full';
   private probes: Map<ProbedTest, Probe> | null = null;
 
-  /** `otherPlaces` are located in `cells` as well. */
+  /**
+   * `otherPlaces` lists further columns that the caller will read from `cells`, besides those that the predicate tests.
+   */
   constructor(predicate: Predicate, table: Layout, otherPlaces: readonly number[] = []) {
     this.predicate = predicate;
     this.columns = table.columns;
@@ -140,7 +145,7 @@ export class Matcher {
     return passesDecoded(test, value, fold);
   }
 
-  /** Bytes become a byte string. */
+  /** Decodes the packed cell at `at` for a `DecodedTest`. A bytes cell becomes a string with one character per byte. */
   private decode(place: number, at: number): JsonValue {
     const { type } = this.columns[place] as Column;
     return (

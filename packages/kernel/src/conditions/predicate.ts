@@ -12,7 +12,10 @@ export interface Test {
   readonly operator: Operator;
   /** The comparison results that the operator accepts. 0 means that it tests for a prefix instead. */
   readonly accepts: number;
-  /** A key part, or for json its canonical text. Empty for null in a column that is never null. */
+  /**
+   * The compared value, encoded as in a key, or for json its canonical text. It is empty if a non-nullable column is
+   * compared with null.
+   */
   readonly operand: string;
   readonly value: Comparable;
 }
@@ -20,7 +23,7 @@ export interface Test {
 export interface OneOf {
   readonly kind: 'in';
   readonly place: number;
-  /** Ascending and distinct. */
+  /** The listed values, encoded as in a key, ascending and distinct. */
   readonly operands: readonly string[];
   readonly values: readonly Comparable[];
   /** Whether the values ascend, so that the matcher can bisect them. */
@@ -88,7 +91,10 @@ export function placesIn(predicate: Predicate): readonly number[] {
 export const decodesCells = (predicate: Predicate): boolean =>
   leavesOf(predicate).some(({ kind }) => kind === 'decoded');
 
-/** Evaluates a test for one scan. The result means nothing if it leaves `Effort.isWaiting` set. */
+/**
+ * Evaluates a `ProbedTest` on the rows of one scan. If `holds` leaves `Effort.isWaiting` set, it has not finished
+ * reading related rows, and the caller must ignore the result and ask again.
+ */
 export interface Probe {
   holds(cells: Cells): boolean;
 }

@@ -33,12 +33,15 @@ interface RunWriter extends MutationWriter {
 }
 
 /**
- * The `changedBytes` up to which a draft does without savepoints for transactions. It bounds the work that starting
- * again repeats.
+ * Up to this many `changedBytes`, a batch may apply transactions without saving anything for a rollback, and start
+ * again if one is rejected. The limit bounds the work that is then repeated.
  */
 export const repeatedBytesMax = 2_097_152;
 
-/** A row that a later command names by these fields, with the schema by which its key was encoded. */
+/**
+ * A row that was looked up ahead of the command that needs it. `fields` is the key as the command gives it. `columns`
+ * and `keyPlaces` are the schema with which that key was encoded.
+ */
 export interface UpcomingRow extends KeyPlace, Pick<TableState, 'columns' | 'keyPlaces'> {
   readonly fields: PackedFields;
 }
@@ -50,8 +53,8 @@ export class CommandContext {
   /** Receives each change while a fork runs a mutation. A rollback clears it. */
   mutationWriter: RunWriter | null = null;
   /**
-   * Stores the changes of the command's logged mutation without a savepoint. `OptimisticBatch` sets it, and restarts if
-   * it throws.
+   * Stores the changes of the command's logged mutation with no means of rolling them back. `OptimisticBatch` sets this
+   * function, and applies the batch again if it throws.
    */
   storeOrThrow: ((changes: MutationChanges) => void) | undefined = undefined;
   /**
@@ -68,8 +71,14 @@ export class CommandContext {
   result: CommandResult | undefined = undefined;
   /** Whether the command has changed which row of some table expires first. A rollback restores the earlier value. */
   timerMoved = false;
-  /** Set in a rehearsal. It takes the entries that a row would change in a text index, which stays as it is. */
+  /**
+   * Set while prefetching tries a write to learn which pages it needs. It receives the entries that the row would
+   * change in a text index, and the index is left unchanged.
+   */
   takeWords: ((indexKey: string, entries: readonly string[]) => void) | undefined = undefined;
-  /** Receives each row's work in a text index, whichever limit that counts towards. A fork has none. */
+  /**
+   * Called with the work that each row causes in a text index, whichever limit that work counts towards. It is not set
+   * on a fork.
+   */
   onTextWork: ((work: number) => void) | undefined = undefined;
 }

@@ -7,7 +7,10 @@ import { moveTurn, turnKey } from './expiry.ts';
 
 const entity = new Digest();
 
-/** Changes a tenant's hashed entry. It may grow by a few bytes, which needs no free budget. */
+/**
+ * Sets fields of a tenant, and updates the state hash. The tenant's entry may grow by a few bytes, which is allowed
+ * even if the budget is full.
+ */
 export function changeTenant(draft: Draft, tenantId: number, fields: Partial<TenantState>): undefined {
   const turn = turnKey(draft, tenantId);
   const tenant = draft.ownTenant(tenantId);

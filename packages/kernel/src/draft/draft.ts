@@ -31,7 +31,10 @@ import { type Rules, rulesIn } from '../versions/rules.ts';
 import { CommandContext, repeatedBytesMax, WorkCounters } from './bookkeeping.ts';
 import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
 
-/** A test that a later write of the same command may still satisfy. */
+/**
+ * A constraint check that is postponed to the end of the command, because a later write of that command may still
+ * satisfy it.
+ */
 type Deferred = () => KernelError | undefined;
 
 const attributed =
@@ -99,7 +102,10 @@ export class Draft {
   readonly context = new CommandContext();
   /** `uuidCounts` of `Spent`, kept apart because a rollback restores it. */
   uuidCounts: Spent['uuidCounts'];
-  /** `lastRunPosition` of `Spent`, kept apart because every run sets it. */
+  /**
+   * `lastRunPosition` of `Spent`. It is a separate field because every logged mutation sets it, and `Spent` would have
+   * to be copied each time.
+   */
   lastRunPosition: number;
   /** The most recently used table and tenant. Most batches use only one. */
   private lastTable: TableState | undefined;
@@ -166,8 +172,9 @@ export class Draft {
   }
 
   /**
-   * Counts a stored change, and returns whether the op has become bulky. A small request can rewrite a large row
-   * thousands of times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
+   * Counts a stored change, and returns whether the op is now bulky, which means that its changes have passed a size
+   * threshold. A small request can rewrite a large row thousands of times, so a bulky op must not keep each
+   * intermediate row alive in an effect or an undo log.
    */
   countChange(bytes: number): boolean {
     const { inPlaceOfRollback } = this.context;

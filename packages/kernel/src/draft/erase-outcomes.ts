@@ -22,7 +22,9 @@ const harmless: readonly KernelErrorCode[] = [
   'DiskFull',
   'PositionUnavailable',
 ];
-/** Text fields whose values come from the kernel. */
+/**
+ * The text fields of an error that erasure keeps, because the kernel chooses their values and they hold no tenant data.
+ */
 const keptFields: readonly string[] = ['code', 'at', 'bound'];
 
 function blank(value: unknown): unknown {
@@ -47,7 +49,8 @@ function withoutRows(result: CommandResult): CommandResult {
 type Tenants = Pick<KernelState, 'tenants' | 'moves' | 'timestamp'>;
 
 /**
- * How long after a release the tenant's replies are spared. A call in flight may still ask for its reply: ten minutes.
+ * How long a tenant's stored replies are kept from erasure after it has been handed to another cluster: ten minutes. A
+ * call that was in flight may still ask for its reply.
  */
 const movedRepliesKeptUs = 600_000_000;
 
@@ -57,16 +60,19 @@ function isMoving(state: Tenants, tenantId: number): boolean {
   return record?.phase === 'arriving';
 }
 
-/** A tenant that was created after the position has only reused the id. */
+/**
+ * Whether the tenant that had this id at `position` still exists, or is moving. A tenant created after that position
+ * does not count, because it has only reused the id.
+ */
 function existsSince(state: Tenants, tenantId: number | null | undefined, position: number): boolean {
   if (typeof tenantId !== 'number') return false;
   return (findTenant(state, tenantId)?.created ?? position) < position || isMoving(state, tenantId);
 }
 
 /**
- * Removes what may belong to a deleted tenant, or returns the same object. Writes stay successes and rejections keep
- * their codes, so a retry still learns whether its command took effect. `owner` is the tenant of a write that returned
- * rows. An outcome of an unknown tenant may belong to any.
+ * Returns the outcome without any data that may belong to a deleted tenant, or the same object if it has none. Writes
+ * stay successes and rejections keep their codes, so a retry still learns whether its command took effect. `owner` is
+ * the tenant of a write that returned rows. If the tenant is unknown, it is treated as deleted.
  */
 export function eraseOutcome(state: Tenants, outcome: Outcome, owner?: number): Outcome {
   const { position } = outcome;
@@ -74,7 +80,7 @@ export function eraseOutcome(state: Tenants, outcome: Outcome, owner?: number): 
     const { result } = outcome;
     if (result === undefined) return outcome;
     if (isQueryAnswer(result)) return { ok: false, error: erasedAnswer(), position };
-    // A cursor holds a row's key.
+    // Erase a move's cursor once the move is over, because it contains a row's primary key.
     if ('move' in result && result.move?.cursor != null && !isMoving(state, result.move.tenantId))
       return { ...outcome, result: { move: { ...result.move, cursor: null } } };
     const isKept = returnedBy(result).length === 0 || existsSince(state, owner, position);

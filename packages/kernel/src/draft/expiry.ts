@@ -67,7 +67,8 @@ export function overdueTables(state: Tables, tenantId: number, timestamp: number
 }
 
 /**
- * Orders the tenants by their next turn. Undefined if none of the tenant's rows expires, or if it is frozen or away.
+ * Orders the tenants by their next turn. Undefined if none of the tenant's rows expires, if it is frozen, or if a move
+ * keeps this cluster from serving it.
  */
 export function turnKey(state: Tables, tenantId: number): string | undefined {
   const first = firstTable(state, tenantId);

@@ -44,8 +44,9 @@ export function commandHash(command: ClientCommand): Digest {
 const version3Mark = new Digest(1);
 
 /**
- * The form in which a command's hash is remembered from protocol version 3. It lets a ClaimKey tell a single command
- * from the first of a list that an earlier release ran under the same id.
+ * The form in which a command's hash is remembered from protocol version 3. Earlier releases stored the first command
+ * of a list under the list's own idempotency key. The mark lets a ClaimKey tell such an old entry from a single command
+ * that has used the key.
  */
 export function markedHash(hash: Digest): Digest {
   const marked = hash.copy();
@@ -84,9 +85,9 @@ export function changeWindow(draft: Draft, tenantId: number, change: (window: Id
 const unnamedShare = '0'.repeat(shareLength);
 
 /**
- * The share that a new outcome counts towards. If the log names none, as in a cluster without tokens, the outcome gets
- * no share while the window has no shares, and `unnamedShare` after that. Outcomes without a share are therefore always
- * a window's oldest.
+ * The caller's share of the idempotency window that a new outcome counts towards. If the log names no caller, as in a
+ * cluster without tokens, the outcome gets no share while the window has no shares, and `unnamedShare` after that.
+ * Outcomes without a share are therefore always a window's oldest.
  */
 export function shareIn(draft: Draft, tenantId: number, logged: string | undefined): string | undefined {
   if (tenantId === 0 || !draft.rules.hasKeyShares) return undefined;

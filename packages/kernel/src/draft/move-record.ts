@@ -8,7 +8,10 @@ import type { KernelState, MoveRecord } from '../state/state.ts';
 import type { Draft } from './draft.ts';
 import { moveTurn, type Timers, turnKey } from './expiry.ts';
 
-/** Whether a phase has steps left. The tenant then exists, and links to the record. */
+/**
+ * Whether a move in this phase has steps left. If so, the tenant exists in this cluster, and `TenantState.move` holds
+ * the move's record.
+ */
 const isUnfinished: Readonly<Record<MovePhase, boolean>> = {
   leaving: true,
   released: true,

@@ -49,7 +49,8 @@ function setWrites(draft: Draft, writes: WritesSpent): void {
 }
 
 /**
- * The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op.
+ * Resets the count of returned bytes at the start of a request. The limit applies to each request's reply, even if a
+ * session has several requests in one op.
  */
 export function beforeRequest(state: KernelState): KernelState {
   const { spent } = state;
@@ -91,8 +92,8 @@ export const rowsWork = (table: TableState, rows: number, bytes: number): number
   Math.ceil(bytes * bulkWork.byte);
 
 /**
- * Counts the work of searches and text indexes. It is outside `bulkWorkMax`, so it leaves a transaction's allowance
- * alone.
+ * Counts the work of searches and text indexes. This work has its own limit, and does not count towards a transaction's
+ * `bulkWorkMax`.
  */
 export function surcharge(draft: Draft, work: number): void {
   const before = spentNow(draft);
@@ -123,8 +124,8 @@ export function spend(draft: Draft, work: number, returnedBytes = 0): void {
 export const isCommandSpent = (draft: Draft): boolean => spentNow(draft).commandWork > bulkWorkMax;
 
 /**
- * Why a command for several rows, or a costly guard, cannot start. Small ones have a reserve that large ones cannot
- * use.
+ * The rejection if too much work has been done to start a multi-row command or a costly precondition. A `small` one may
+ * start until the op's earlier commands have used twice `bulkWorkMax`, so large ones cannot crowd it out.
  */
 export function workProblem(draft: Draft, size: 'small' | 'large' = 'large'): KernelError | undefined {
   const { opWork, commandWork, opSurcharge, commandSurcharge } = spentNow(draft);

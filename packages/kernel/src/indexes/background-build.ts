@@ -76,7 +76,10 @@ function setQueue(into: Listing, { key }: Build, queue: BuildTurns['queue']): vo
   into.buildTurns = queue.size === 0 ? noBuildTurns() : { ...buildTurns, queue, withoutText };
 }
 
-/** Records how much an index has merged. Pass null for one that is being dropped. */
+/**
+ * Records in `mergedBytes` how many bytes an index build has merged from its sorted runs. Pass null for `runs` if the
+ * index is being dropped.
+ */
 export function noteRuns(into: Listing, key: string, runs: IndexState['runs']): void {
   const { buildTurns, edit } = into;
   const { mergedBytes } = buildTurns;
@@ -84,7 +87,10 @@ export function noteRuns(into: Listing, key: string, runs: IndexState['runs']): 
   else if (mergedBytes.has(key)) into.buildTurns = { ...buildTurns, mergedBytes: mergedBytes.delete(key, edit) };
 }
 
-/** The bytes that runs take beyond the budget. */
+/**
+ * The bytes of the entries that index builds have merged but still hold in their sorted runs. These are stored twice,
+ * while the budget counts them once.
+ */
 export function mergedRunBytes({ buildTurns }: KernelState): number {
   let bytes = 0;
   for (const at = buildTurns.mergedBytes.ascend(); at.key !== undefined; at.next()) bytes += at.value;
@@ -113,7 +119,10 @@ export const noteProgress = (into: Listing, derived: Derived): void =>
 
 /** The steps of a build that differ between indexes and projections. */
 export interface BuildSteps {
-  /** Hashes its record into `out`. Returns the bytes that it counts for, including its content. */
+  /**
+   * Hashes the index's or projection's definition into `out`. Returns the bytes that it counts for, including its
+   * entries or groups.
+   */
   readonly digest: (out: Digest) => number;
   readonly advance: () => KernelError | undefined;
   /** Whether the slice skips the quotas and the budget, because it adds no content. */

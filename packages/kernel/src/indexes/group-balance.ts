@@ -22,8 +22,9 @@ function unitsAt({ type }: Fold, group: readonly Cell[], at: number): bigint {
 }
 
 /**
- * Compares a projection with its table in constant memory. Each count and sum is multiplied by a hash of its place.
- * Rows add these products and the stored records subtract them, so a correct projection leaves zero.
+ * Compares a projection with its table in constant memory. Each count and sum is multiplied by a hash that identifies
+ * its group and aggregate. Rows add these products and the stored records subtract them, so a correct projection leaves
+ * zero.
  */
 export class GroupBalance {
   readonly projection: ProjectionState;
@@ -52,7 +53,7 @@ export class GroupBalance {
     }
   }
 
-  /** Returns false if the record contradicts itself. */
+  /** Subtracts a stored group from the balance. Returns false if the group's record is inconsistent in itself. */
   subtractGroup(key: string, group: readonly Cell[]): boolean {
     const { grouping, view } = this.projection;
     this.addTotals(key, group, -1n);
@@ -65,7 +66,10 @@ export class GroupBalance {
     return (group[0] as number) > 0 && rowKey(view, view.rows.rowOf(group)) === key;
   }
 
-  /** Also adds the value's share of its aggregate's result. Returns false if it contradicts that result. */
+  /**
+   * Subtracts a stored value frequency from the balance, and adds what the value contributes to its group's `min`,
+   * `max` or `countDistinct`. Returns false if the value contradicts that stored result.
+   */
   subtractFrequency(key: string, [count, cell]: readonly Cell[]): boolean {
     const { grouping, view } = this.projection;
     const owner = view.rows.groups.descend(key);

@@ -67,7 +67,10 @@ export const rowEntries = (table: TableState, index: IndexState, key: string, ro
     ? { keys: wordEntries(textsOf(table, index.places, row), key), value: '' }
     : { keys: [indexEntryKey(table, index, key, row)], value: key };
 
-/** Whether an index can have its number of entries in a table with this many rows. */
+/**
+ * Whether the index has one entry for each of the table's `rows`. Always true for a text index or an unfinished build,
+ * where the counts need not match.
+ */
 export const fitsRowCount = ({ search, filled, entries }: IndexState, rows: number | undefined): boolean =>
   search || filled !== null || entries.size === rows;
 

@@ -8,7 +8,7 @@ import { addEntry, emptyEntries, type EntryMap } from '../storage/pages/entry-ma
 /** The run of a row whose entries belong directly in the index. */
 export const noRun = -1;
 
-/** The run of a row that the index includes. */
+/** The number of the sorted run that holds this row's entries, or `noRun`. The build must already cover the row. */
 export function runOf({ runs, created }: IndexState, key: string, version: number): number {
   if (runs === null || version > created) return noRun;
   let run = runs.after.length - 1;
@@ -20,7 +20,9 @@ export function runOf({ runs, created }: IndexState, key: string, version: numbe
 export const mapOf = ({ runs, entries }: IndexState, run: number): EntryMap =>
   runs === null || run === noRun ? entries : (runs.maps[run] as EntryMap);
 
-/** Whether `entries` has this entry of the run. */
+/**
+ * Whether an entry of this run belongs in the index's own `entries`: either it has no run, or the merge has passed it.
+ */
 export const isMerged = ({ runs }: IndexState, run: number, entry: string): boolean =>
   run === noRun || (runs?.merged != null && entry <= runs.merged);
 
@@ -44,8 +46,8 @@ export function deleteEntry(own: IndexState, run: number, entry: string, edit: E
 }
 
 /**
- * Decides where the next slice goes. The last one added `addedBytes`, and `lastKey` is at least the last key that it
- * read.
+ * After a slice of a build, decides whether to continue the current run, start a new run or begin merging. The slice
+ * added `addedBytes`, and read no row key above `lastKey`.
  */
 export function planRuns(own: IndexState, addedBytes: number, lastKey: string): void {
   const isScanned = own.filled === null;

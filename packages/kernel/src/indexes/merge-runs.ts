@@ -13,7 +13,8 @@ import { violation } from './index-entry.ts';
 // Merges the runs of a build into its index in key order, so that each page of either is read once.
 
 /**
- * If the index is this many times larger than its runs, an entry can cost a cache miss, so it counts as a whole row.
+ * If the index has this many times more entries than its runs, each merged entry may touch another page and miss the
+ * cache. A slice then merges only `rowsMax` entries.
  */
 const sparseRatio = 32;
 
@@ -46,7 +47,10 @@ function nextEntries({ maps, merged }: IndexRuns, countMax: number, keyBytesMax:
   return entries;
 }
 
-/** Finds an entry with the same values as the one before it, or as one in the index. */
+/**
+ * The uniqueness violation, if any of the sorted `entries` has the same indexed values as its predecessor or as an
+ * entry already in the index.
+ */
 function duplicateProblem(table: TableState, index: IndexState, entries: readonly RecordAt[]): KernelError | undefined {
   const columns = index.places.map((place) => table.columns[place] as Column);
   let previous = '';

@@ -75,7 +75,10 @@ export interface WordChanges {
   work: number;
 }
 
-/** Null if the write changes no indexed text. To bound its memory, it is incomplete if its work exceeds `workMax`. */
+/**
+ * Computes what a write changes in the table's text indexes, or null if it changes no indexed text. To bound memory, it
+ * stops once the work exceeds `workMax`, and the result is then incomplete.
+ */
 export function wordChanges(
   draft: Draft,
   table: TableState,
@@ -139,7 +142,8 @@ interface Slice {
 }
 
 /**
- * One slice of a build. It ends after the work of `rowsMax` short rows, or once the op has done that of `opRowsMax`.
+ * One slice of a text index's build. Work is measured in rows, and a long text counts as several. The slice ends after
+ * `rowsMax` rows, or once all builds in this op have reached `opRowsMax`.
  */
 export function textSlice(draft: Draft, table: TableState, own: IndexState, rowsMax: number, opRowsMax: number): Slice {
   const filled = (): number => draft.spentInOp.filled;

@@ -2,9 +2,9 @@ import { afterPrefix, utf8Key } from '@kimberlite/language/packed';
 import { foldCase, foldingTable } from '@kimberlite/language/values';
 import type { IndexState } from '../state/state.ts';
 
-// An index from protocol version 3 holds partially folded text, so one fully folded key can have several spellings in
-// it: `fi` is also `ﬁ`. They are found by trying each such letter at each offset, and following only the prefixes that
-// have entries.
+// An `ignoreCase` index from protocol version 3 folds only some letters, so text that is equal under full case folding
+// can have several spellings in it, such as `fi` and the ligature `ﬁ`. To find them, the search substitutes each
+// unfolded letter at each offset of the key, and follows only the prefixes that have entries.
 
 /** A letter that only the full folding changes, and the result. Both are UTF-8 byte strings. */
 type Variant = readonly [letter: string, folded: string];
@@ -27,7 +27,10 @@ function variantTable(): ReadonlyMap<string, readonly Variant[]> {
 
 /** Comparing more variants than this takes about as long as a lookup, and counts as one. */
 const fewCandidates = 16;
-/** Lookups for one query or write, because a search cannot pause. A key needs a few. */
+/**
+ * The most index lookups that one query or write spends on finding spellings. The search needs a limit because it
+ * cannot pause. An ordinary key takes only a few.
+ */
 const stepsMax = 65_536;
 
 export class SpellingSearch {
@@ -39,9 +42,9 @@ export class SpellingSearch {
   }
 
   /**
-   * Prefixes that cover every entry whose fully folded key starts with `key`, except those that start with it as they
-   * are. They can cover further entries: bytes of a number may look like a letter, and a search that is out of steps
-   * returns shorter prefixes.
+   * Returns the other spellings of `key` to scan as prefixes. Together with `key` itself, they cover every entry whose
+   * fully folded key starts with `key`. They may also cover entries that do not match: bytes of a number can look like
+   * a letter, and a search that reaches `stepsMax` returns shorter prefixes.
    */
   otherSpellings(key: string): readonly string[] {
     const found: string[] = [];
@@ -55,7 +58,8 @@ export class SpellingSearch {
         if (candidates.length > fewCandidates) this.steps += 1;
         const tail = rest.slice(at);
         for (const [letter, folded] of candidates) {
-          // The key of a `prefix` condition may end within a letter's folding.
+          // Also accept a letter of which `tail` has only the beginning. For example, the `prefix` condition `f` must
+          // find `ﬁ`, which folds to `fi`.
           if (!tail.startsWith(folded) && !folded.startsWith(tail)) continue;
           const prefix = spelled + rest.slice(0, at) + letter;
           if (this.hasEntry(prefix)) open.push([prefix, tail.slice(folded.length)]);

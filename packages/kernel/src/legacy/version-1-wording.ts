@@ -10,7 +10,7 @@ import type { QuotaUse } from '../rejections/reject-quota.ts';
 // replica diverge from released nodes and from its own checkpoints. The current wording is in the rejections folder.
 // That includes the texts of validation, because an invalid command can reach the log.
 
-/** Version 1 has no other column types. */
+/** The values that each column type takes, as version 1 errors describe them. That version has only these types. */
 const typeTakes: Readonly<Record<string, string>> = {
   int: 'a 64-bit integer (as a decimal string beyond ±(2^53-1))',
   float: 'a finite number',
@@ -129,7 +129,10 @@ const unanswered = (reason: string, fix: string): Texts => ({
   reason,
 });
 
-/** By kind, with the arguments of its definition. Kinds that version 1 cannot produce are absent. */
+/**
+ * Builds the version 1 text of each kind of rejection, from the arguments of its `defineRejection`. Kinds that version
+ * 1 cannot produce are absent.
+ */
 const wording: Readonly<Record<string, (...args: never) => string | Texts>> = {
   tenantNotFound: (tenantId: number) =>
     `there is no tenant ${tenantId}; create it with CreateTenant or check the tenantId`,

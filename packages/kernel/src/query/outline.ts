@@ -9,8 +9,8 @@ import { followPath } from './plan/reference-path.ts';
 import { describeRoute } from './scan/search.ts';
 import type { QueryTrace } from './tracing.ts';
 
-// Describes a query for a log. A name appears only if the schema has it: a key inside JSON, an alias or a wrong name
-// may be data.
+// Describes a query for the node's diagnostic log without revealing data. A name appears only if the schema has it,
+// because a key inside JSON, an alias or a misspelled name may be user data.
 
 type Schema = Pick<KernelState, 'tables' | 'projections'>;
 

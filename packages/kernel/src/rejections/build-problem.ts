@@ -46,7 +46,7 @@ export function violationText(table: string, key: Row, violation: Violation): st
   }
 }
 
-/** The index that a RowTooLarge names. */
+/** The index whose key was too large. `named` is the second stored argument of a RowTooLarge rejection. */
 const changedIndex = (named: unknown): { readonly kind: string; readonly name: string } => ({
   kind: 'index',
   name: (named as { readonly name?: string } | undefined)?.name ?? '',

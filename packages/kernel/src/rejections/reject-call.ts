@@ -28,9 +28,12 @@ export const diskFull = defineRejection('diskFull', () => ({
 }));
 
 /**
- * Needs protocol version 6. Clients know this error from a refusal at admission. `KernelError` omits its scope, because
- * a new member would break a released program's `switch`. It is retryable, and so never stored.
- * Returns undefined unless the logged `result` describes a heap.
+ * Rejects a call that would add data while the heap is full. Returns undefined unless the logged `result` is
+ * `heap USED NEEDED LIMIT`, in bytes. Needs protocol version 6.
+ *
+ * Clients get the same error when a node refuses a request before logging it. The type `KernelError` does not list its
+ * `scope`, because a new member would break exhaustive switches in existing programs. The error is retryable, so it is
+ * never stored.
  */
 export function heapFull(result: string): KernelError | undefined {
   const counts = /^heap (\d{1,15}) (\d{1,15}) (\d{1,15})$/.exec(result);
@@ -50,16 +53,22 @@ export function heapFull(result: string): KernelError | undefined {
 
 type Ended = Exclude<CallFailureKind, 'Conflict' | 'NotRun' | 'DiskFull' | 'InvalidInput'>;
 
-/** `text` comes from the log, so it is equal on all replicas. */
+/**
+ * The rejection of a call whose function failed or refused it. `text` comes from the log, so it is equal on all
+ * replicas and safe to store.
+ */
 const callEnded = defineRejection('callEnded', (tenantId: number, code: Ended, text: string): KernelError => {
   if (code === 'InvalidCommand') return { code, message: text, retryable: false, path: 'input' };
   if (code !== 'FunctionRejected') return { code, message: text, retryable: false, tenantId };
   return { code, message: 'the function rejected the call', retryable: false, tenantId, json: text };
 });
 
-/** The fields that an input error lists, and the UTF-16 units of each one's path and message. */
+/** The most fields that an input error lists, and the most UTF-16 units in each field's path, code and message. */
 export const inputFieldsMax = { count: 100, textLength: 300 } as const;
-/** Bounds the time for parsing. It is several times what those fields take. */
+/**
+ * The most characters of an input error's JSON that are parsed, to bound the time. It is several times the length of an
+ * error within `inputFieldsMax`.
+ */
 const problemLengthMax = 262_144;
 
 const textOf = (value: unknown): string => (typeof value === 'string' && isWellFormed(value) ? value : '');

@@ -43,7 +43,10 @@ export const existingRowViolation = defineInTable(
     violated(at, key, violation, 'the schema is unchanged, so correct or delete the row and try again'),
 );
 
-/** Names no row of the child, which the client may not be allowed to read. */
+/**
+ * Rejects removing a row to which rows of the table `child` still refer. The error names none of those rows, because
+ * the client may not be allowed to read that table.
+ */
 export const stillReferenced = defineInTable(
   'stillReferenced',
   (at: TableName, key: Row, child: string, reference: string) => ({

@@ -94,7 +94,10 @@ export const queryTooExpensive = defineInTable(
   }),
 );
 
-/** A query with `at` undoes all of the tenant's later changes, so no condition makes it cheaper. */
+/**
+ * Rejects a query whose `at` lies too many changes back. The message advises no narrower `where`, because such a query
+ * goes through all of the tenant's later changes whatever its condition.
+ */
 export const tooFarBack = defineInTable('tooFarBack', (at: TableName, { bound, limit }: QueryBound) => ({
   ...queryTooExpensive(at, { bound, limit }, []),
   message: `reading table "${at.name}" at that point would undo more than ${limit} of the tenant's changes (${bound}); use a later "at"`,

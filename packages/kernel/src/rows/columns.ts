@@ -12,7 +12,10 @@ export interface TableColumns {
   readonly columns: readonly Column[];
   /** Name to place in `columns`. */
   readonly places: ReadonlyMap<string, number>;
-  /** By place, the cell of a stored row that is older than the column. Undefined if there can be no such row. */
+  /**
+   * For each column, the value to read from a row that was stored before the column was added. Undefined if there can
+   * be no such row.
+   */
   readonly defaults: readonly (Cell | undefined)[];
   /** By place, the cell for a new row that omits the column: its default, null, or undefined if it is required. */
   readonly omitted: readonly (Cell | undefined)[];
@@ -21,11 +24,12 @@ export interface TableColumns {
   /** True for each place that is in the primary key. */
   readonly inKey: readonly boolean[];
   /**
-   * By place, the result of `packingOf`.
+   * For each column, a bit set that says which packed values can be stored without decoding (see `packingOf`).
+   *
    * @internal
    */
   readonly packings: readonly number[];
-  /** The columns with `generated`. */
+  /** The columns whose values the cluster generates, such as ids. */
   readonly generated: readonly Column[];
 }
 
@@ -45,8 +49,8 @@ export const keyNames = ({ keyPlaces, columns }: Pick<TableColumns, 'keyPlaces' 
 export type Layout = Pick<TableColumns, 'columns' | 'defaults'>;
 
 /**
- * A row's cell. In a column that was added after the row was written, it is the default or null. Text and bytes may be
- * cut anywhere after `lengthMin` units.
+ * A row's cell. In a column that was added after the row was written, it is the default or null. If `lengthMin` is
+ * given, text or bytes may be returned as a prefix of at least that length.
  */
 export function cellAt({ defaults }: Layout, row: StoredRow, place: number, lengthMin?: number): Cell {
   const stored = row instanceof RowView ? row.cell(place, lengthMin) : row.cells[place];

@@ -64,7 +64,10 @@ export function digestEntity(out: Digest, which: Part, key: string, value: Plain
   return scratch.length + entityOverheadBytes;
 }
 
-/** The seed of the hashes of a table's rows: stands for (part, table key) in each of them. */
+/**
+ * The seed with which a table's rows are hashed. It is derived from the tenant and the table's name, so each row's hash
+ * covers both without repeating them.
+ */
 export function rowSeed(tenantId: number, table: string): Digest {
   const out = new Digest();
   scratch.reset().byteString(namedKey(tenantId, table));
@@ -72,7 +75,7 @@ export function rowSeed(tenantId: number, table: string): Digest {
   return out;
 }
 
-/** Sets `out` to the seed of a tenant's version 2 outcomes. */
+/** Sets `out` to the seed with which a tenant's remembered outcomes are hashed from protocol version 2. */
 export function outcomeSeed(out: Digest, tenantId: number): Digest {
   const { a, b } = seeds[part.outcome] as Digest;
   out.a = a;

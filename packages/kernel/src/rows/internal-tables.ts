@@ -25,11 +25,15 @@ export const timerColumns: readonly Column[] = [
   column('lastPosition', 'int', true),
   column('lastError', 'text', true),
   column('lastErrorPart', 'text', true),
-  // Packed, and null once the timer has succeeded. Only a query that selects it by name sees it.
+  // The packed work that the timer runs, or null once it has succeeded. Only a query that selects this column by name
+  // sees it.
   column('transaction', 'bytes', true),
 ];
 
-/** The queues of a tenant's timers that wait for another try, created by the first of them. No query reads it. */
+/**
+ * Queues a tenant's timers that wait for a retry, by function. The table is created when the first timer needs it. No
+ * query reads it.
+ */
 export const retriesTable = '$retries';
 
 /** The first three columns form the primary key. */
@@ -40,7 +44,10 @@ export const retryColumns: readonly Column[] = [
   column('since', 'timestamp'),
 ];
 
-/** A tenant's started actions. A row's expiry ends its wait, its lease, or its time as a failed action. */
+/**
+ * A tenant's started actions. A row's expiry time is the action's next deadline: when it may start, when the lease of
+ * the node that runs it ends, or when the record of its failure is removed.
+ */
 export const actionsTable = '$actions';
 
 export const actionColumns: readonly Column[] = [
@@ -59,7 +66,10 @@ export const actionColumns: readonly Column[] = [
   column('input', 'text'),
 ];
 
-/** List the actions that wait only for a lease, and those that have failed. No query reads them. */
+/**
+ * Two indexes of `$actions`: the actions that are due and wait for a node to take them, and the actions that have
+ * failed. No query reads them.
+ */
 export const readyActionsTable = '$readyActions';
 export const failedActionsTable = '$failedActions';
 
@@ -76,7 +86,10 @@ export const signOutsTable = '$signOuts';
 /** The first two columns form the primary key. */
 export const signOutColumns: readonly Column[] = [column('kind', 'text'), column('name', 'text'), column('at', 'int')];
 
-/** The highest generated ids of tables that the tenant lacks, because they were created after a restore's target. */
+/**
+ * The highest generated id of each table that was lost by restoring to a point before its creation. If the table is
+ * created again, it does not reuse those ids.
+ */
 export const issuedIdsTable = '$issuedIds';
 export const issuedIdColumns: readonly Column[] = [column('table', 'text'), column('lastId', 'int')];
 
@@ -116,14 +129,15 @@ const isMoveTable = (name: string): boolean =>
   moveTableKinds.some((kind) => name.startsWith(kind) && /^\d+$/.test(name.slice(kind.length)));
 
 /**
- * What `kimberlite deploy` has stored. Tenant 0 holds it, so no handler, import or move reaches it. The name is the
- * key.
+ * The table of what `kimberlite deploy` has stored, keyed by `name`. It belongs to tenant 0, which stands for the
+ * cluster itself, so no handler, import or move reaches it.
  */
 export const releasesTable = '$releases';
 export const releaseColumns: readonly Column[] = [column('name', 'text'), column('data', 'bytes')];
 
 /**
- * The tenants that were created after a restore's target. Tenant 0 holds it. `lastIds` is JSON text. No query reads it.
+ * The tenants that were lost by restoring to a point before their creation. `lastIds` holds their tables' highest
+ * generated ids as JSON text. The table belongs to tenant 0, the cluster itself, and no query reads it.
  */
 export const lostTenantsTable = '$lostTenants';
 export const lostTenantColumns: readonly Column[] = [
@@ -137,7 +151,7 @@ const namedClusterTables = new Map([
   [lostTenantsTable, lostTenantColumns],
 ]);
 
-/** Undefined unless tenant 0 can hold a table of this name. */
+/** The columns of an internal table of tenant 0, which stands for the cluster itself. Undefined for any other name. */
 export const clusterColumns = (name: string): readonly Column[] | undefined =>
   isMoveTable(name) ? moveTableColumns : namedClusterTables.get(name);
 

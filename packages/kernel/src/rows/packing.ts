@@ -48,7 +48,10 @@ export function packingOf(column: Column): number {
   return column.nullable ? (packing & ~wordBit) | (1 << tags.null) : packing;
 }
 
-/** The two kinds of character in a canonical uuid: which one each byte is, and which one each position has. */
+/**
+ * Lookup tables for checking a canonical uuid. `byteKinds` says whether a byte is a hex digit or a hyphen, and
+ * `uuidKinds` says which of the two each position needs.
+ */
 const [digit, hyphen] = [1, 2];
 const kindOf = (text: string): number => (text === '-' ? hyphen : '0123456789abcdef'.includes(text) ? digit : 0);
 const byteKinds = Uint8Array.from({ length: 256 }, (_, byte) => kindOf(String.fromCharCode(byte)));

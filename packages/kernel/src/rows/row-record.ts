@@ -28,9 +28,9 @@ export const readRow = (memory: Memory, at: number): RowView =>
 export const recordAt = ({ from, keyLength }: RowView): number => from - valueLengthBytes - keyLength - keyOffset;
 
 /**
- * While `isOn`, each row that is read from a table is compared with its hash. No backup repeats the reads of a logged
- * run, so damage to the primary's memory would otherwise spread to them. Once `bytesLeft` is negative, rows go
- * unchecked.
+ * While `isOn`, each row that is read from a table is compared with its hash, until `bytesLeft` is negative. The
+ * primary turns this on while it runs a mutation. Backups store the mutation's changes without repeating its reads, so
+ * a row that is corrupt in the primary's memory would otherwise spread to them.
  */
 export const rowChecks = { isOn: false, foundDamage: false, bytesLeft: 0 };
 
@@ -43,7 +43,9 @@ function checkRow(seed: Digest, { data }: Memory, at: number, { to }: RowView): 
     rowChecks.foundDamage = true;
 }
 
-/** `seed` is that of the table's hashes. */
+/**
+ * Creates the row map of an empty table. `seed` is the table's `rowSeed`, which is needed to check the rows' hashes.
+ */
 export const emptyRows = (seed: Digest): RowMap =>
   ByteMap.empty((memory, at) => {
     const row = readRow(memory, at);

@@ -14,7 +14,10 @@ function hasSameCell(a: RowView, b: RowView, place: number): boolean {
   return true;
 }
 
-/** Whether both rows store these columns, with equal bytes. Every key that is made of them is then equal too. */
+/**
+ * Whether both rows store the columns at `places`, with equal bytes. If so, any index key made of those columns is
+ * equal for both rows.
+ */
 export function hasSameCells(a: RowView, b: RowView, places: readonly number[]): boolean {
   for (let i = 0; i < places.length; i++) if (!hasSameCell(a, b, places[i] as number)) return false;
   return true;

@@ -5,8 +5,8 @@ import type { Cursor, SortedMap } from '../storage/collections/sorted-map.ts';
 import { timerColumns } from './internal-tables.ts';
 import { notesOf, withNotes } from './timer-notes.ts';
 
-// `$timers` as queries see it from protocol version 6: the stored columns, and others that are taken from a timer's
-// notes.
+// `$timers` as queries see it from protocol version 6: the stored columns, and others that are decoded from the packed
+// `transaction` column (see `timer-notes.ts`).
 
 const placeOf = (name: string): number => timerColumns.findIndex((column) => column.name === name);
 const [statePlace, failuresPlace, workPlace] = [placeOf('state'), placeOf('failures'), placeOf('transaction')];
@@ -33,15 +33,18 @@ const allColumns = [
 const derivedNames: ReadonlySet<unknown> = new Set(allColumns.slice(workPlace).map(({ name }) => name));
 
 /**
- * Whether a part of a valid query may name a column that only `ShownTimers` has. An operand with such a name counts
- * too.
+ * Whether a part of a valid query may name a column that only `ShownTimers` has. The test is conservative: a compared
+ * value that equals such a name also gives true.
  */
 export function namesDerivedColumn(part: unknown): boolean {
   if (Array.isArray(part)) return part.some(namesDerivedColumn);
   return isRecord(part) ? Object.entries(part).some(namesDerivedColumn) : derivedNames.has(part);
 }
 
-/** The mutation and its input as JSON. Fixed writes have no mutation, and are their own input. */
+/**
+ * Returns the name of the mutation that a timer calls, and its input as JSON. For a timer that holds a transaction
+ * instead, it returns null and that transaction as JSON.
+ */
 function describe(work: Uint8Array): readonly [Cell, Cell] {
   const stored = unpack(work);
   if (!stored.ok || !isRecord(stored.value)) return [null, null];

@@ -1,16 +1,16 @@
 import { pack, type Plain, unpack } from '@kimberlite/language/packed';
 import { isRecord } from '@kimberlite/language/values';
 
-// The columns of `$timers` are fixed, so what protocol version 6 adds to a timer is the member `notes` of its packed
-// `transaction`. In a call it goes inside the call. Earlier versions ignore it there, so a tenant can still move to a
-// cluster that runs one.
+// The columns of `$timers` are a fixed format, so the fields that protocol version 6 adds are stored inside the packed
+// `transaction` column: as `notes`, or as `call.notes` if the timer calls a mutation. Earlier versions ignore that
+// member, so a tenant can still move to a cluster that runs an earlier version.
 
-/** A due time whose last run has failed. */
+/** Records that a timer's latest attempt for the due time `dueAt` has failed. */
 export type TimerFailure = {
   readonly dueAt: number;
   /**
-   * `declined` is for a precondition that did not hold. That is how such a timer is meant to end, so no warning counts
-   * it.
+   * `declined` means that the transaction's precondition did not hold. That is a normal end for a conditional timer, so
+   * warnings about failed timers do not count it.
    */
   readonly status: 'failed' | 'retrying' | 'declined';
   /** The time of the first failed try, while it is `retrying`. */
@@ -18,7 +18,7 @@ export type TimerFailure = {
 };
 
 export type TimerNotes = {
-  /** See `run-ids.ts`. */
+  /** The value from which the actions that this timer starts derive their `runId`. See `run-ids.ts`. */
   readonly origin?: string | undefined;
   readonly failure?: TimerFailure | undefined;
 };
@@ -27,14 +27,20 @@ type Members = Record<string, unknown>;
 
 const none: TimerNotes = {};
 
-/** The unpacked work, and the record in it that holds the notes. Both are empty if memory is damaged. */
+/**
+ * Unpacks a timer's `transaction` column. Returns it with the object that has the `notes` member: its `call`, or else
+ * itself. Both are empty if the bytes are corrupt.
+ */
 function open(packed: Uint8Array): readonly [work: Members, holder: Members] {
   const stored = unpack(packed);
   const work: Members = stored.ok && isRecord(stored.value) ? stored.value : {};
   return [work, isRecord(work['call']) ? work['call'] : work];
 }
 
-/** Whether the record has only `if` and `commands`, which saves unpacking it. */
+/**
+ * Whether the packed record has just two members, `if` and `commands`, and so no notes. It reads the member count
+ * without unpacking.
+ */
 const isBareTransaction = (packed: Uint8Array): boolean => packed[4] === 2;
 
 export const notesOf = (packed: Uint8Array | null | undefined): TimerNotes =>

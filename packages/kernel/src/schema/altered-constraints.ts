@@ -134,7 +134,8 @@ const respell = (table: TableState, columns: readonly Column[], where: Where): W
   });
 
 /**
- * The check for columns that have been added or renamed. A new name with a dot must not take the place of a JSON path.
+ * Rewrites a check's condition after columns have been added or renamed. If a column's name has a dot, JSON paths are
+ * first put in brackets, so that a column `meta.city` cannot take over the path `meta.city`.
  */
 export function respelledCheck(table: TableState, columns: readonly Column[], check: StoredCheck): StoredCheck {
   const newNames = columns.filter(({ name }, place) => name !== table.columns[place]?.name);

@@ -5,7 +5,8 @@ import { RowRecord } from '../rows/row-record.ts';
 import { tablePlain } from '../state/entry-digest.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 
-// Tenant 0 holds the tables of moves and of releases. Their rows have no history, and are outside the budget.
+// The cluster's own tables, for tenant moves and deployed releases, are stored under tenant id 0. Their rows have no
+// history, and are outside the budget.
 
 const record = new RowRecord();
 const hash = new Digest();

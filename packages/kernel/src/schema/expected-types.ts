@@ -8,7 +8,8 @@ import type { KernelState, TableState } from '../state/state.ts';
 import { rulesIn } from '../versions/rules.ts';
 import { isUnaltered } from './replaced-settings.ts';
 
-// Checks the `types` of a call at its position, because a table can change between any two calls of a client.
+// A call's `types` are the column types that the client expects. They are checked each time a call is executed, because
+// a table can change between any two calls.
 
 function wasRenamed({ replaced }: TableState, name: string): boolean {
   const wanted = renamedId(name);

@@ -9,13 +9,16 @@ import { removeClusterRow } from './cluster-tables.ts';
 import { dropMoveTables, ownMoveTable, putMoveRow } from './move-tables.ts';
 import { parseCursor } from './part-cursor.ts';
 
-// While a tenant is leaving, `$journal` numbers the keys of its changed rows. The first entry only marks how far the
-// journal has been trimmed. `$redefined` names each table whose definition has changed, and its rows' versions say
-// when.
+// While a tenant is moving to another cluster, the source tracks what must be copied again. `$journal` lists the key of
+// each changed row under a sequence number; its first entry only marks how far it has been trimmed. `$redefined` has a
+// row for each table whose definition has changed, and that row's version is the position of the change.
 
-/** Entries that one command removes one by one. */
+/** The most journal entries that one command deletes individually. */
 const trimmedEntriesMax = 4_096;
-/** Names in `$redefined`, including those of dropped tables. Each part reads them all. */
+/**
+ * The most table names in `$redefined`, including those of dropped tables. The limit is needed because reading each
+ * part of a tenant's copy scans them all.
+ */
 export const redefinedTablesMax = 4_096;
 /** The most tables in a tenant's copy, which may still include tables that the source has dropped. */
 export const copiedTablesMax = tablesPerTenantMax + redefinedTablesMax;
@@ -45,7 +48,10 @@ function overflow(draft: Draft, tenantId: number): void {
 const keepsJournal = (draft: Draft, tenantId: number): boolean =>
   draft.tenant(tenantId)?.move?.phase === 'leaving' && draft.edit.branch !== forkBranch;
 
-/** `textWork` is what the write took in text indexes. The target will have about the same. */
+/**
+ * Records a changed row in the journal, if its tenant is moving away. `textWork` is the write's work in text indexes,
+ * which estimates the target cluster's work to store the row.
+ */
 export function noteChangedRow(
   draft: Draft,
   { tenantId, name }: Pick<TableState, 'tenantId' | 'name'>,
@@ -58,7 +64,10 @@ export function noteChangedRow(
   if (journal.rowBytes > moveTableBytesMax) overflow(draft, tenantId);
 }
 
-/** Stands in the journal in place of a table's name. Such an entry has an outcome's position and then its id. */
+/**
+ * The table name of a journal entry that records an evicted idempotency outcome. In place of a row key, such an entry
+ * holds the outcome's position and idempotency key.
+ */
 export const evictedOutcomes = '$evicted';
 
 /**

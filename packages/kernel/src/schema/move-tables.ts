@@ -7,9 +7,10 @@ import type { KernelState, TableState } from '../state/state.ts';
 import { addClusterTable, putClusterRow } from './cluster-tables.ts';
 import { newTable } from './schema.ts';
 
-// A move keeps its working data in hidden tables of tenant 0. Checkpoints, audits and savepoints therefore cover it,
-// and the tenant's quotas and the guard of its runs do not. The rows are outside the budget, because a full cluster is
-// a reason to move a tenant.
+// A move keeps its working data in hidden tables of tenant 0, which stands for the cluster. As tables, they are covered
+// by checkpoints, audits and savepoints. As they are not the moving tenant's, they affect neither its quotas nor the
+// check that its data is unchanged since a mutation ran. The rows are outside the budget, because a full cluster is a
+// reason to move a tenant.
 
 /** The places of `moveTableColumns`. */
 export const movePlaces = { sequence: 0, table: 1, textWork: 2, data: 3 } as const;
@@ -35,8 +36,9 @@ export function leavingTenants({ tables }: Pick<KernelState, 'tables'>): number[
 }
 
 /**
- * Whether the tenant's data is of different ages, and may violate its constraints. Such a copy always has a table of
- * fragments, which a decoder reads before that data.
+ * Whether the tenant is still being copied to this cluster. Its rows were then read at different times, and may violate
+ * its constraints. The test looks for the move's `$fragments` table, which works during decoding too, because tenant 0
+ * is decoded first.
  */
 export const isUnfinishedCopy = (state: Pick<KernelState, 'tables'>, tenantId: number): boolean =>
   findMoveTable(state, '$fragments', tenantId) !== undefined;

@@ -13,10 +13,13 @@ export const firstCursor = () => ({
   sequence: 0,
   /** The latest table that was begun, as its place in the order of copying (see `read-tables.ts`). */
   table: '',
-  /** The key from which its scan continues, or empty if that has ended, and the rows scanned so far. */
+  /**
+   * The key from which the scan of `table` continues, or empty if the scan has ended; and the number of rows scanned so
+   * far.
+   */
   rowKey: '',
   rows: 0,
-  /** The position of the last copied outcome, and at least the number of outcomes that the copy has. */
+  /** The position of the last copied idempotency outcome, and an upper bound on the number of outcomes in the copy. */
   outcomePosition: 0,
   outcomes: 0,
   /** The position above which the current chunk of history starts, and the number of its changes that were copied. */
@@ -30,7 +33,10 @@ export const firstCursor = () => ({
    */
   revocationKey: '',
   revokingThrough: 0,
-  /** The hash of an item that is sent in fragments, or empty, and the number of those that were sent. */
+  /**
+   * The hash of an item that is too large for one part and is being sent in fragments, or empty; and the number of its
+   * fragments sent so far.
+   */
   itemHash: '',
   fragments: 0,
 });

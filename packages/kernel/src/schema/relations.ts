@@ -12,7 +12,7 @@ import type { IndexState, KernelState, TableState } from '../state/state.ts';
 type Tables = Pick<KernelState, 'tables'>;
 type Named = Pick<TableState, 'tenantId' | 'name' | 'references' | 'referrers'>;
 
-/** The table with this key, which a reference guarantees. */
+/** The table with this key. It must exist, because the key comes from a reference. */
 export function linkedTable({ tables }: Tables, key: string): TableState {
   const table = tables.get(key);
   assert(table !== undefined, 'both tables of a reference exist');
@@ -97,7 +97,10 @@ export function firstChild(
 
 /** A reference as seen from one of its tables. */
 export interface Relation {
-  /** False from the child, which has at most one parent. True from the parent. */
+  /**
+   * Whether the relation can lead to many rows: true from a parent to its children, and false from a child to its
+   * parent.
+   */
   readonly isMany: boolean;
   readonly reference: StoredReference;
   /** The table at the other end. */

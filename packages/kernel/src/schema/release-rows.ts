@@ -9,7 +9,10 @@ const tableKey = namedKey(0, releasesTable);
 
 export const releaseRowKey = (name: string): string => keyPart('text', false, name);
 
-/** Undefined before the first deploy. Each op that writes to it leaves another object. */
+/**
+ * The `$releases` table, or undefined before the first deploy. Each op that writes to it creates a new object, so
+ * callers can detect changes by identity.
+ */
 export const findReleaseRows = ({ tables }: Tables): TableState | undefined => tables.get(tableKey);
 
 /** `$releases`, or a new empty table in its place. */

@@ -8,7 +8,10 @@ import type { TableState } from '../state/state.ts';
 // A table remembers the settings that it no longer has, so that `migrate` can tell an older definition from a newer
 // one.
 
-/** The setting id of a column's place. If it is among the replaced settings, the drop of that column was recorded. */
+/**
+ * The id that is added to a table's `replaced` list when the column at `place` is dropped. A dropped column without
+ * this id was dropped before protocol version 4.
+ */
 const placeId = (place: number): number => digestOf(['place', place]);
 
 function settingIds({ columns, references, checks }: Schema): readonly number[] {

@@ -59,8 +59,8 @@ export function ownAlteration({ edit }: Editing, own: TableState): Alteration {
 }
 
 /**
- * The indexes whose entries the alteration changes. A failed one has none, and those of a text index have no key parts
- * of its columns.
+ * The indexes on a column in `rekeyed`, whose entries the alteration must rebuild. It omits failed indexes, which are
+ * empty, and text indexes, whose entries hold words instead of encoded column values.
  */
 export const rekeyedIndexes = (
   state: Pick<Editing, 'indexes'>,
@@ -83,7 +83,10 @@ export function beginCopies(into: Editing, own: TableState): void {
   }
 }
 
-/** Why a table's indexes and projections cannot be changed now: the set of copies is fixed. */
+/**
+ * Rejects a change to a table's indexes or projections while an alteration is re-encoding its columns. The alteration
+ * chose which indexes to rebuild when it began.
+ */
 export const rekeyingProblem = (table: TableState): KernelError | undefined =>
   table.alteration?.rekeyed.length ? tableBusy(table, table.alteration.created) : undefined;
 
@@ -137,7 +140,10 @@ function testedRow(table: TableState, alteration: Alteration, key: string, row: 
   return altered;
 }
 
-/** Why the copy of an index cannot take a row. Two different values may become equal, or a key longer. */
+/**
+ * The rejection if a converted row does not fit one of the indexes that the alteration is rebuilding. Conversion can
+ * make two values equal in a unique index, or make a key too long.
+ */
 export function copyProblem(
   table: TableState,
   alteration: Alteration,
@@ -154,14 +160,20 @@ export function copyProblem(
   return undefined;
 }
 
-/** Whether a write of this key must update the copies. */
+/**
+ * Whether an alteration has already copied the table's rows or index entries up to this key, so that a write must
+ * update the copies too.
+ */
 export const isCopied = ({ alteration }: TableState, key: string): boolean =>
   alteration !== null && alteration.rekeyed.length > 0 && key <= alteration.filled;
 
 export const rekeyProblem = (table: TableState, key: string, row: RowView): KernelError | undefined =>
   isCopied(table, key) ? copyProblem(table, table.alteration as Alteration, key, row) : undefined;
 
-/** Adds a tested row to the copies of a table that the edit owns, or removes it. Returns the change in bytes. */
+/**
+ * Adds a row to the rewritten rows and indexes of an alteration, or removes it. The row must be known to convert, and
+ * the edit must own the table. Returns the change in bytes.
+ */
 export function changeCopies(into: Editing, own: TableState, key: string, row: RowView, by: 1 | -1): number {
   const { edit, accounting } = into;
   const alteration = ownAlteration(into, own);

@@ -43,7 +43,7 @@ export function compileRules(table: TableState, version?: number): Result<ValueR
   return ok({ required, listed, checks, opposite, work, passes: countPasses(any) });
 }
 
-/** Bytes that checks have read in whole values. */
+/** Counts the bytes of the values that checks had to read in full, as a measure of their work. */
 export interface Tested {
   bytes: number;
 }

@@ -16,7 +16,7 @@ export interface Derived {
   readonly table: string;
   /** Position of the command that created it. */
   readonly created: number;
-  /** The last key that the build has reached, or null once it is complete. */
+  /** The primary key of the last row that the background build has processed, or null once the build is complete. */
   filled: string | null;
   /** Why the build failed, or null. After a failure it stays empty until it is dropped. */
   problem: string | null;
@@ -44,17 +44,18 @@ export function readProgress(value: unknown): { readonly filled?: string; readon
 }
 
 /**
- * The sorted runs of a large index's build. Each has the entries of one range of the rows that are not newer than the
- * index, and keeps them until the whole merge ends. From protocol version 5.
+ * A large index is built like a merge sort, from protocol version 5. The rows that predate the index are split into
+ * ranges of primary keys, and the sorted entries of each range form a run. The runs are then merged into the index, and
+ * keep their entries until the whole merge ends.
  */
 export interface IndexRuns {
   /** For each run, the row key after which its range begins. The last range ends with `filled`. */
   readonly after: readonly string[];
-  /** The index also has the runs' entries up to this one. Null until the merge begins. */
+  /** The last entry that the merge has copied from the runs into the index. Null until the merge begins. */
   merged: string | null;
   /** Bytes that the build has added to the last run or, once it merges, to the index. */
   bytes: number;
-  /** Derived: each run's entries, and the number of those that the index lacks. */
+  /** Derived: `maps` holds each run's entries, and `unmerged` counts the entries not yet copied into the index. */
   readonly maps: EntryMap[];
   unmerged: number;
 }
@@ -77,9 +78,12 @@ export interface BuildTurns {
    * Derived: for each index that is merging, the bytes that it shares with its runs. The budget counts them only once.
    */
   readonly mergedBytes: OrderedMap<number>;
-  /** The tenant that had the last slice in its turn, or 0. */
+  /** The tenant that last got a slice in the round-robin order, or 0. */
   readonly tenantId: number;
-  /** The rows of background work that commands have earned since the last slice (see `earnedRows`). */
+  /**
+   * How many rows the builds may process. Each applied command adds to this credit (see `earnedRows`), and a slice uses
+   * it.
+   */
   readonly dueRows: number;
 }
 
@@ -103,8 +107,8 @@ export interface ProjectionParts extends StoredFolding {
 export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'> {
   edit: Edit | null;
   /**
-   * Kept packed: an empty record takes a few bytes packed but over fifty as an object, and every step of the build
-   * hashes it again.
+   * The condition, in packed form. An empty record takes a few bytes packed but over fifty as an object, and every step
+   * of the build hashes the condition again.
    */
   readonly where: Prepacked | undefined;
   readonly grouping: Grouping;

@@ -29,6 +29,9 @@ export function heldUntil(tenant: TenantState | undefined): number {
  */
 export const isWorkHeld = (tenant: TenantState | undefined): boolean => tenant !== undefined && tenant.heldAt !== null;
 
-/** Whether the tenant's history and outcomes must stay as they are, because two clusters compare them. */
+/**
+ * Whether a move forbids trimming the tenant's history and remembered outcomes. They must not change while the source
+ * and the target cluster compare their copies.
+ */
 export const isCompared = (tenant: Pick<TenantState, 'move'> | undefined, timestamp: number): boolean =>
   tenant?.move != null && (isAway(tenant) || (tenant.move.fencedUntil ?? 0) > timestamp);

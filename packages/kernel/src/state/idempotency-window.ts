@@ -11,7 +11,7 @@ import { emptyTextMap, putText } from './text-map.ts';
 export interface IdempotencyWindow {
   edit: Edit | null;
   readonly tenantId: number;
-  /** By `intKey` of their position, which is the order of first use. */
+  /** The outcomes, keyed by `intKey` of their command's position, so the oldest comes first. */
   outcomes: ByteMap<OutcomeView>;
   /** Derived: each id's key in `outcomes`. An ordered map, so that no choice of ids can make lookups slow. */
   ids: ByteMap<string>;
@@ -19,7 +19,10 @@ export interface IdempotencyWindow {
   usedBytes: number;
   /** Derived: the part of `usedBytes` by which single outcomes exceed `guaranteedOutcomeBytes`. */
   excessBytes: number;
-  /** A cache: no outcome is older than this. It saves a search while none can have expired. */
+  /**
+   * A lower bound on the timestamps of the outcomes. While this time is too recent to have expired, no search for
+   * expired outcomes is needed.
+   */
   oldestUs: number;
   readonly digest: Digest;
 }
@@ -41,8 +44,9 @@ export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWin
 }
 
 /**
- * The bytes of each outcome that are safe from reclaiming. Returned rows make an outcome much larger, but count against
- * no quota, so they must give way to other tenants' rows.
+ * The bytes per remembered outcome that are protected when a full budget makes the cluster free space. An outcome that
+ * holds returned rows can be much larger and counts against no quota, so it may be evicted to make space for other
+ * tenants' rows.
  */
 const guaranteedOutcomeBytes = 1_024;
 
@@ -88,7 +92,7 @@ function countInShare({ tenantId, shares }: IdempotencyWindow, outcome: OutcomeV
   changeShare(shares, share, outcome.positionKey, { keys: sign, excessBytes: sign * excessOf(outcome) }, edit);
 }
 
-/** The digest that the window would have if no outcome named a share. */
+/** The window's digest as protocol version 5 would compute it, where an outcome does not record its caller's share. */
 export function digestWithoutShares(window: IdempotencyWindow): Digest {
   const digest = window.digest.copy();
   digest.subtract(window.shares.digest);

@@ -17,7 +17,10 @@ export interface ShareTotals {
 
 export type Measure = keyof ShareTotals;
 
-/** Derived from those outcomes of a window that name a share. The totals are those of all shares. */
+/**
+ * Each caller's share of an idempotency window, derived from the outcomes that record a caller. `keys` and
+ * `excessBytes` are summed over all shares.
+ */
 export interface KeyShares extends ShareTotals {
   records: ByteMap<string>;
   /** What the shares add to the window's digest. */
@@ -40,8 +43,8 @@ const intKeyBytes = 8;
 export const sharedOutcomeKey = (share: string, positionKey: string): string => kinds.outcome + share + positionKey;
 
 /**
- * Amounts are ranked by their six leading bits, so that most writes of a busy caller leave its rank as it is. 0 has no
- * record.
+ * Rounds a share's keys or bytes down to six significant bits. Shares are ordered by this rank, so most writes of a
+ * busy caller need not update the order. Amounts below 2 have rank 0, for which no record is stored.
  */
 function rankOf(amount: number): number {
   let step = 1;
@@ -102,7 +105,9 @@ function firstAfter({ records }: KeyShares, prefix: string): string | undefined 
   return key?.startsWith(prefix) === true ? key.slice(prefix.length) : undefined;
 }
 
-/** A share of the highest rank. Undefined if none has more than one key, or byte. */
+/**
+ * The share that holds the most keys or excess bytes, as rounded by `rankOf`. Undefined if no share has more than 1.
+ */
 export const largestShare = (shares: KeyShares, measure: Measure): string | undefined =>
   firstAfter(shares, kinds[measure])?.slice(intKeyBytes);
 

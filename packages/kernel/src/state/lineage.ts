@@ -3,26 +3,36 @@ import type { Plain } from '@kimberlite/language/packed';
 import { boundedGaps, type Gap, isClusterOrNull, readGaps } from './position-gaps.ts';
 import type { KernelState, TenantState } from './state.ts';
 
-/** The restores and moves in a tenant's history. Only a tenant that came from another cluster stores its own. */
+/**
+ * The restores and moves in a tenant's history. Only a tenant that came from another cluster stores a lineage; for
+ * other tenants it follows from this cluster's restores.
+ */
 export interface Lineage {
-  /** The positions that are not of the tenant's history, ascending. */
+  /** The ranges of positions that restores and moves have skipped, ascending. */
   readonly gaps: readonly Gap[];
   /** The cluster that the latest of the restores created, if any. The tenant's cursors are bound to it. */
   readonly cursorCluster: string | null;
-  /** The position of its arrival, after which this cluster's restores concern it too. Null until it has arrived. */
+  /**
+   * The position at which the tenant arrived in this cluster, or null until then. This cluster's restores affect the
+   * tenant only after that position.
+   */
   readonly arrived: number | null;
 }
 
 const unbroken: Lineage = { gaps: [], cursorCluster: null, arrived: null };
 
-/** A tenant's lineage with the restores of this cluster, in the form in which it travels to another. */
+/**
+ * A tenant's complete lineage: the stored one, if any, combined with this cluster's restores. A move sends it to the
+ * target cluster.
+ */
 export function lineageOf({ restored }: Pick<KernelState, 'restored'>, tenant: TenantState | undefined): Lineage {
   const own = tenant?.lineage ?? null;
   if (own === null)
     return restored === null ? unbroken : { gaps: restored.gaps, cursorCluster: restored.cluster, arrived: null };
   const { arrived } = own;
   if (arrived === null || restored === null) return own;
-  // Cut the gaps at the tenant's arrival, since one that was merged from several may begin before it.
+  // Take only the part of each gap after the tenant's arrival. A gap can begin earlier if `boundedGaps` merged it from
+  // several.
   const later = restored.gaps.flatMap(([last, next]): Gap[] =>
     next > arrived ? [[Math.max(last, arrived), next]] : [],
   );

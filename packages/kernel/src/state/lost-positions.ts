@@ -16,8 +16,8 @@ export function resumeAfterLost(
 ): number | null {
   const { gaps } = lineageOf(state, findTenant(state, tenantId));
   for (const [last, next] of gaps) if (position > last && position < next) return next;
-  // A restore of protocol version 1 recorded no gap. Only a change at or after the position, made by the same cluster,
-  // proves that the backup included it.
+  // Restores under protocol version 1 recorded no gap, so use the change log instead. A position of an earlier cluster
+  // is known to be in the backup only if the log has a change from that cluster at or after it.
   const founded = foundingPosition(gaps[0]?.[0] ?? state.position);
   const range = foundingPosition(position);
   if (position >= founded || position === range) return null;

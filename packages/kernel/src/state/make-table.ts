@@ -94,7 +94,7 @@ export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows>
 
 const layouts = new WeakMap<readonly Column[], ReturnType<typeof columnLayout>>();
 
-/** The layout of a change's rows, which all readings share. */
+/** The cached layout for reading the rows of a change in history, given the columns stored with the change. */
 export function layoutOf(columns: readonly Column[]): ReturnType<typeof columnLayout> {
   const layout = layouts.get(columns) ?? columnLayout(columns, [0]);
   layouts.set(columns, layout);

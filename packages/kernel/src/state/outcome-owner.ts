@@ -1,6 +1,6 @@
-// A command that is repeated in full needs the same rights as the first one, so any sender may have its outcome. A
-// fingerprint proves no rights. From protocol version 4, an outcome that is remembered under one therefore records its
-// owner.
+// Who may get the outcome that is remembered under an idempotency key. A sender that repeats the whole command has
+// passed the same access checks as the first, so it may. A retry that is matched only by a fingerprint, which the
+// sender supplies, proves no rights. So from protocol version 4, such an outcome records its first sender as its owner.
 
 /**
  * A digest of a token's issuer and subject, or null without a subject; and the tables that it lists, or null for all.
@@ -8,7 +8,8 @@
 export type TokenOwner = readonly [subject: string | null, tables: readonly string[] | null];
 
 /**
- * `call` stands for the run of a mutation. The primary has checked its caller, and derived the key from the subject.
+ * The owner is `call` for the outcome of a mutation. That needs no token details, because the primary has authorized
+ * the caller and made its subject part of the idempotency key.
  */
 export type OutcomeOwner = TokenOwner | 'call';
 
@@ -28,9 +29,10 @@ function covers([, own]: TokenOwner, [, others]: TokenOwner): boolean {
 }
 
 /**
- * The sender must cover the owner's tables, or it would read their data. Another subject's tables must also cover the
- * sender's, or that subject could store an outcome in place of writes that it may not make. An outcome from before
- * protocol version 4 has no owner, and its retry must still succeed.
+ * Whether `sender` may get the remembered outcome of `owner`. The sender must have access to all the owner's tables,
+ * because the outcome may hold their data. If the subjects differ, the owner must also have access to all the sender's
+ * tables; otherwise it could use a key first and so suppress writes that it may not make itself. An outcome from before
+ * protocol version 4 has no owner, and any sender may get it.
  */
 export function mayReplay(sender: OutcomeOwner, owner: OutcomeOwner | undefined): boolean {
   if (owner === undefined) return true;

@@ -40,7 +40,10 @@ const forms = {
   success: 3,
 } as const;
 
-/** Added to the form of an outcome that names a share. That needs protocol version 6. */
+/**
+ * Set in the form byte if the record ends with a share, which identifies the caller (see `key-shares.ts`). From
+ * protocol version 6.
+ */
 const shareFlag = 0x80;
 /** Bytes counted for an outcome's record in its share. */
 const shareOverheadBytes = 40;
@@ -102,7 +105,7 @@ export class OutcomeView implements RememberedOutcome {
     return (this.memory.data.getUint8(this.from) & ~shareFlag) === forms.success;
   }
 
-  /** The share of the window that it counts towards. */
+  /** Identifies the caller whose share of the idempotency window this outcome counts towards, if recorded. */
   get share(): string | undefined {
     return this.hasShare ? byteStringAt(this.memory.data, this.to - shareLength, this.to) : undefined;
   }
@@ -136,7 +139,10 @@ export class OutcomeView implements RememberedOutcome {
     return reader.at < this.to - (this.hasShare ? shareLength : 0) ? (reader.plain() as OutcomeOwner) : undefined;
   }
 
-  /** Bytes that it counts for. The id is stored twice: here and as a key. */
+  /**
+   * The bytes that the outcome counts against the budget. Its idempotency key counts twice, because the window's `ids`
+   * map stores it too.
+   */
   get bytes(): number {
     const idAt = this.from + idOffset;
     if (this.isVersion1) return this.to - idAt + version1FieldsBytes + entityOverheadBytes;

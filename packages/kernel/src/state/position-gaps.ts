@@ -15,7 +15,10 @@ export interface Restored {
   readonly gaps: readonly Gap[];
 }
 
-/** Bounds the state's header. Beyond it the two oldest gaps merge, which only refuses more positions. */
+/**
+ * The most gaps that are stored, which bounds the state's header. Beyond it the two oldest gaps merge. That is safe:
+ * the valid positions between them are then refused too.
+ */
 export const gapsMax = 256;
 
 /** Merges the oldest gaps, so that at most `gapsMax` remain. */
@@ -59,5 +62,8 @@ export function readGaps(pairs: readonly Plain[], position: number): readonly Ga
  */
 export const positionsOfOneCluster = 2 ** 40;
 
-/** The start of the range that holds this position, after which its cluster began. */
+/**
+ * Rounds a position down to a multiple of `positionsOfOneCluster`: the start of the range of the cluster that issued
+ * it.
+ */
 export const foundingPosition = (position: number): number => position - (position % positionsOfOneCluster);

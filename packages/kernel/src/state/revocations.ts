@@ -7,8 +7,8 @@ import type { Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
 import type { Cursor } from '../storage/collections/sorted-map.ts';
 
 /**
- * The value of a `subjectHash` entry is a `scopedSubject`. It names no user, so it may leave the cluster with its
- * tenant.
+ * What an entry revokes. A `subjectHash` entry holds a hash of the subject with a tenant (see `scopedSubject`). It
+ * reveals no user's name, so a move may copy it to another cluster.
  */
 type Kind = 'tokenId' | 'subject' | 'subjectHash';
 
@@ -29,7 +29,10 @@ export function subjectHashFor([kind, value]: Revocation['cells'], tenantId: num
   return scope === 'all' || scope === String(tenantId) ? hash : undefined;
 }
 
-/** Has the form of a row, so that `$revocations` reads the map without copying it. */
+/**
+ * A revoked token or subject. It has the form of a row, so that a query of `$revocations` can read the entries without
+ * copying them.
+ */
 export interface Revocation extends StoredRow, Lanes {
   readonly cells: readonly [kind: Kind, value: string, revokedAt: number, expiresAt: number | null];
 }
@@ -46,8 +49,8 @@ export interface Revocations {
 }
 
 /**
- * The latest writes to the tenants' `$signOuts`, so that a node need not check every connection after each. Not encoded
- * or hashed.
+ * The subjects and sessions that were most recently written to any tenant's `$signOuts`. After a sign-out, a node
+ * checks only the connections with these names. This is not part of checkpoints or the state hash.
  */
 export interface RecentSignOuts {
   /**
@@ -77,7 +80,10 @@ export const revocationPlain = ({ version, cells }: Pick<Revocation, 'version' |
   ...cells,
 ];
 
-/** Null if the entry never expires. An entry that has expired on arrival still gets the full grace period. */
+/**
+ * When the grace period begins after which an entry may be pruned, or null if the entry never expires. An entry that
+ * had already expired when it was added still gets the full period.
+ */
 const graceStart = ({ cells: [, , revokedAt, expiresAt] }: Revocation): number | null =>
   expiresAt === null ? null : Math.max(revokedAt, expiresAt);
 
@@ -170,7 +176,7 @@ function cachedHashOf(subject: string): string {
   return hashed;
 }
 
-/** Removes the entries for single tenants that add nothing to the subject's entry for all. */
+/** Removes a subject's revocations for single tenants where its revocation for all tenants makes them redundant. */
 export function removeCoveredScopes(from: Holder, subjectHash: string): void {
   const { entries } = from.revocations;
   const all = entries.get(revocationKey('subjectHash', scopedSubject(subjectHash, 'all')));

@@ -31,7 +31,8 @@ export interface Schema {
 }
 
 /**
- * A column, reference or check that a table no longer has (see `setting-ids.ts`), and the position at which it lost it.
+ * The id of a column, reference or check definition that an alteration replaced or removed (see `setting-ids.ts`), and
+ * the position at which that happened.
  */
 export type ReplacedSetting = readonly [id: number, position: number];
 
@@ -41,7 +42,9 @@ export interface Alteration {
   readonly created: number;
   /** The last key that the scan has reached. */
   filled: string;
-  /** The table with its new schema. Derived: with `convertsRows`, the converted rows up to `filled`. */
+  /**
+   * The table with its new schema. If `convertsRows` is set, it holds the rows up to `filled` in their converted form.
+   */
   readonly target: TableState;
   /** Derived: the references that only `target` has. */
   readonly added: readonly StoredReference[];
@@ -50,7 +53,10 @@ export interface Alteration {
   /** Derived: whether the rows are rewritten, and the places whose cells or key parts change. */
   readonly convertsRows: boolean;
   readonly rekeyed: readonly number[];
-  /** Derived: by key, each index on such a place, with the new entries of the rows up to `filled`. */
+  /**
+   * Derived: a new copy of each index on a column in `rekeyed`, by the index's key. It holds the entries of the rows up
+   * to `filled`.
+   */
   readonly indexes: Map<string, IndexState>;
 }
 
@@ -77,8 +83,14 @@ export interface ValueRules {
   readonly checks: readonly CompiledCheck[];
   /** Matches the rows that violate any check. One matcher decodes each value once. */
   readonly opposite: Matcher;
-  /** The work of testing a row, apart from values that are read whole. */
+  /**
+   * The fixed work of testing a row. It excludes the values that a check must read in full, whose cost depends on their
+   * length.
+   */
   readonly work: number;
-  /** By place, how often such a value is read: once to decode it, and once for each search in it. */
+  /**
+   * For each column whose value a check reads in full, the number of passes over the value: one to decode it, and one
+   * for each search in it.
+   */
   readonly passes: ReadonlyMap<number, number>;
 }

@@ -4,8 +4,9 @@ import { signOutsTable } from '../rows/internal-tables.ts';
 import type { RecentSignOuts, Revocations } from './revocations.ts';
 import type { KernelState } from './state.ts';
 
-// A tenant's own revocations are rows, because they are as many as its users: they lie on disk, count against its
-// quota, expire and move with it. The cluster's list is in memory, and has one limit for all tenants.
+// The tokens that a tenant revokes itself are recorded as rows of `$signOuts`, because there can be as many as it has
+// users. As rows they are stored on disk, count against the tenant's quota, expire, and move with it. The operators'
+// revocations (`revocations.ts`) are instead held in memory, with one limit for all tenants.
 
 export type SignOutCells = readonly [kind: 'subject' | 'session' | 'tenant', name: string, at: number];
 
@@ -16,7 +17,10 @@ export const signOutKey = (kind: SignOutCells[0], name: string): string =>
 export const everyToken = '*';
 const everyTokenKey = signOutKey('tenant', everyToken);
 
-/** After more sign-outs than this between two checks, a node checks all its connections. */
+/**
+ * How many recently signed-out subjects and sessions are listed, so that a node need only check their connections. A
+ * node that has fallen further behind checks all its connections.
+ */
 const recentNamesMax = 128;
 
 export function withSignOut({ entries, expiring, position, signOuts }: Revocations, name: string): Revocations {
@@ -38,7 +42,10 @@ export function signOutsBetween(earlier: RecentSignOuts, later: RecentSignOuts):
 export const hasSignOuts = ({ tables }: KernelState, tenantId: number): boolean =>
   tables.get(namedKey(tenantId, signOutsTable)) !== undefined;
 
-/** When each token was last found valid. Every request is checked, and few follow a sign-out. */
+/**
+ * For each token, the state's `signOuts` when the token was last found valid. While that object is unchanged, nothing
+ * has been signed out, so a request can skip the lookup.
+ */
 const validAt = new WeakMap<SignIn, RecentSignOuts>();
 
 /** Whether the token's tenant has revoked it. May throw `SegmentUnavailable`. */
@@ -47,7 +54,7 @@ export function isSignedOut(state: Pick<KernelState, 'tables' | 'revocations'>, 
   if (signIn?.tenantId == null || validAt.get(signIn) === signOuts) return false;
   const { tenantId, subject, session, issuedAtMs } = signIn;
   const rows = state.tables.get(namedKey(tenantId, signOutsTable))?.rows;
-  // A session's later tokens are covered too, because a renewal can race with the sign-out.
+  // Signing out a session revokes its tokens whenever they were issued, because a renewal can race with the sign-out.
   if (session !== null && rows?.get(signOutKey('session', session)) !== undefined) return true;
   const covers = (key: string): boolean => {
     const row = rows?.get(key);

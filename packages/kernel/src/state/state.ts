@@ -48,11 +48,14 @@ export interface Rate {
 /** The times before which a tenant's due work waits, in microseconds since 1970. From protocol version 3. */
 export interface Pause {
   /**
-   * Timers and expiries wait until then after the tenant has had a full turn. Tenants that have waited meanwhile then
-   * go first.
+   * The tenant's timers and row expiries wait until this time. It is set when the tenant has used up its round-robin
+   * turn, so that other waiting tenants go first.
    */
   readonly allUntil: number;
-  /** Timers wait until then after a costly one, or when they have used up the rate quota. */
+  /**
+   * The tenant's timers wait until this time. It is set after a costly timer, or when timers have used up the rate
+   * quota.
+   */
   readonly timersUntil: number;
 }
 
@@ -70,13 +73,17 @@ export interface TenantState {
   pause: Pause | null;
   /** Position of the command that created it. */
   readonly created: number;
-  /** Null unless it has moved here from another cluster. */
+  /** The restores and moves in the tenant's history. Null unless it has moved here from another cluster. */
   lineage: Lineage | null;
   isFrozen: boolean;
-  /** Null unless an operator holds its timers and started actions. Work that was added after this log time is new. */
+  /**
+   * The log time at which an operator put the tenant's timers and started actions on hold, or null if they are not
+   * held. It distinguishes the work that was added during the hold.
+   */
   heldAt: number | null;
   /**
-   * Its timers whose failure has the status `failed`, and `retrying`. They are stored, so that a report reads no row.
+   * The numbers of its timers with the failure status `failed` and `retrying`. They are stored so that reporting them
+   * needs no scan.
    */
   failedTimers: number;
   retryingTimers: number;
@@ -139,10 +146,10 @@ export interface IndexState extends Derived {
   readonly folding: StoredFolding['folding'];
   /** Whether it is a text index. Its entries are then those of word-entries.ts, with empty values. */
   readonly search: boolean;
-  /** Key parts of the indexed columns followed by the primary key, to the primary key. Derived from the rows. */
+  /** Maps the encoded indexed columns, followed by the primary key, to the primary key. Derived from the rows. */
   entries: EntryMap;
   runs: IndexRuns | null;
-  /** Derived: bytes of its entries, including those that only a run has. */
+  /** Derived: bytes of its entries, including those that a build has not yet merged from `runs`. */
   entryBytes: number;
 }
 
@@ -158,7 +165,7 @@ export interface RememberedOutcome {
   readonly outcome: StoredOutcome;
 }
 
-/** Counted, but in neither encoding nor hash. */
+/** Counts of commands for monitoring. They are not part of checkpoints or the state hash. */
 export interface Metrics {
   readonly applied: number;
   readonly rejected: number;
@@ -169,14 +176,20 @@ export interface Metrics {
 export interface WritesSpent {
   readonly opWork: number;
   readonly opBytes: number;
-  /** The session that was counted last, and its bytes since another was. A request's commands are consecutive. */
+  /**
+   * The session of the latest counted command, and the bytes of rows returned to its current request. One counter
+   * suffices, because a request's commands are consecutive.
+   */
   readonly session: number;
   readonly sessionBytes: number;
-  /** The command that was counted last. */
+  /** The position of the latest counted command, followed by its work and its returned bytes. */
   readonly position: number;
   readonly commandWork: number;
   readonly commandBytes: number;
-  /** The op's and that command's work under `searchSurcharge`. */
+  /**
+   * The work in searches and text indexes, of the op and of the command at `position`. It has its own limits (see
+   * `searchSurcharge`).
+   */
   readonly opSurcharge: number;
   readonly commandSurcharge: number;
 }
@@ -193,12 +206,15 @@ export interface Spent {
   readonly reclaimed: number;
   /** Bytes of the changes it stored, including those of rejected transactions. */
   readonly changeBytes: number;
-  /** The uuids that it has generated, by `tenantKey`. Null if there are none. */
+  /** How many uuids the op has generated for each tenant, by `tenantKey`. Null if it has generated none. */
   readonly uuidCounts: OrderedMap<number> | null;
-  /** The position of its latest logged run that ended as it did on the primary's fork, or -1. */
+  /** The position of the op's latest logged mutation whose outcome was the same as when the primary ran it, or -1. */
   readonly lastRunPosition: number;
   readonly writes: WritesSpent;
-  /** From protocol version 3: the tenant of the latest command, and whether `writes` has been reset for a tenant. */
+  /**
+   * The tenant of the latest command, and whether `beginTenant` has already reset `writes` in this op, which it may do
+   * once. From protocol version 3.
+   */
   readonly tenantId: number;
   readonly isRenewed: boolean;
 }
@@ -212,9 +228,15 @@ export interface KernelState {
   /** Timestamp of the last command, in microseconds since 1970. */
   readonly timestamp: number;
   readonly budgetBytes: number;
-  /** Null unless the state descends from a restore of protocol version 2 or later, or a tenant has arrived. */
+  /**
+   * The positions that restores have skipped. Null unless the state descends from a restore under protocol version 2 or
+   * later, or a tenant has moved here.
+   */
   readonly restored: Restored | null;
-  /** Becomes 2 with the first command under protocol version 2. */
+  /**
+   * The version of the rules for counting bytes. It changes from 1 to 2 with the first command under protocol version 2
+   * or later.
+   */
   readonly accounting: Accounting;
   /** Derived: bytes counted against the budget, without those that can be reclaimed. */
   readonly usedBytes: number;
@@ -225,7 +247,7 @@ export interface KernelState {
   readonly indexes: OrderedMap<IndexState>;
   /** Derived: keys of the tables with rows that expire, by `timerKey`. */
   readonly timers: OrderedMap<string>;
-  /** Derived: ids of the tenants of those tables, by `turnKey`. */
+  /** Derived: ids of the tenants with rows that expire, in the order in which they are served (see `turnKey`). */
   readonly turns: OrderedMap<number>;
   readonly projections: OrderedMap<ProjectionState>;
   readonly idempotency: OrderedMap<IdempotencyWindow>;
@@ -365,8 +387,14 @@ export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
 export type MoveRecord = Omit<MoveStatus, 'rows' | 'usedBytes'> & {
   /** The position of the command that created it. */
   readonly since: number;
-  /** No copy from this position on has been activated here. Null unless the phase is `arriving` or `discarded`. */
+  /**
+   * No copy of the tenant that began at or after this position has been activated in this cluster. Null unless the
+   * phase is `arriving` or `discarded`.
+   */
   readonly idleSince: number | null;
-  /** The latest `arrived` record before this one, whose source may still ask whether it can finish. */
+  /**
+   * The record of the tenant's last completed move to this cluster. It is kept because that move's source may still
+   * need to learn that the tenant arrived.
+   */
   readonly arrival: MoveRecord | null;
 };

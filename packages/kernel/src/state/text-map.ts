@@ -18,7 +18,7 @@ const readText = ({ data }: Memory, at: number): string =>
 
 export const emptyTextMap = (): ByteMap<string> => ByteMap.empty(readText);
 
-/** Holds the record of the longest idempotency key. */
+/** A reused buffer for building a record, large enough for the longest idempotency key. */
 const record = new DataView(new ArrayBuffer(256));
 
 export function putText(map: ByteMap<string>, key: string, value: string, edit: Edit): ByteMap<string> {

@@ -54,5 +54,8 @@ export type Rules = ReturnType<typeof rulesOf>;
 
 const byVersion: Rules[] = [];
 
-/** A read outside the log has no version, and follows the newest rules. A command reads `draft.rules`. */
+/**
+ * The rules of a protocol version. The default is the newest, which applies to reads outside the log. Code that applies
+ * a command uses `draft.rules` instead.
+ */
 export const rulesIn = (version: number = protocolVersion): Rules => (byVersion[version] ??= rulesOf(version));

@@ -6,7 +6,7 @@ import { afterPrefix, utf8Key } from '@kimberlite/language/packed';
 /** The words that a typed word may still become. */
 export interface Prefix {
   readonly typed: string;
-  /** Each has the words from `low` up to but not including `high`. */
+  /** The ranges of matching words, each from `low` up to but not including `high`. */
   readonly ranges: readonly { readonly low: string; readonly high: string }[];
 }
 
@@ -20,10 +20,16 @@ const vowels = 21;
 const finals = 28;
 const letterBytes = 3;
 
-/** By vowel and by final, the number of compounds that begin with it. They follow it directly. */
+/**
+ * For a Korean vowel or final consonant, by its index, how many compound letters begin with it. For example, ㅗ begins
+ * ㅘ, ㅙ and ㅚ. The compounds follow it directly in Unicode order.
+ */
 const compoundVowels: Readonly<Record<number, number>> = { 8: 3, 13: 3, 18: 1 };
 const compoundFinals: Readonly<Record<number, number>> = { 1: 2, 4: 2, 8: 7, 17: 1 };
-/** By final, the part that stays when a vowel follows, and the initial that the rest becomes. */
+/**
+ * When a vowel is typed after a final consonant, all or part of that consonant moves to a new syllable. Indexed by the
+ * final, these tables give the final that stays behind and the new syllable's initial.
+ */
 const keptFinals = [0, 0, 0, 1, 0, 4, 4, 0, 0, 8, 8, 8, 8, 8, 8, 8, 0, 0, 17, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 const movedInitials = [0, 0, 1, 9, 2, 12, 18, 3, 5, 0, 6, 7, 9, 16, 17, 18, 6, 7, 9, 9, 10, 11, 12, 14, 15, 16, 17, 18];
 
@@ -49,7 +55,10 @@ export const plainPrefix = (typed: string): Prefix => ({
   ranges: [{ low: typed, high: afterPrefix(typed) as string }],
 });
 
-/** A row continues the typed word if it has a word of each of these prefixes. */
+/**
+ * The prefixes to search for a partly typed word. A row matches if, for every returned prefix, it has a word in one of
+ * that prefix's ranges.
+ */
 export function prefixesOf(typed: string): readonly Prefix[] {
   const head = typed.slice(0, -letterBytes);
   const initial = lastCode(typed) - firstInitial;
@@ -64,8 +73,9 @@ export function prefixesOf(typed: string): readonly Prefix[] {
   }
   const staying = syllables(head, syllable, 1 + (compoundFinals[final] ?? 0));
   const shortened = syllable - final + (keptFinals[final] as number);
-  // The index has pairs of syllables. If the final moves on, the row has the pairs on both sides of the shortened
-  // syllable.
+  // Korean text is indexed as pairs of adjacent syllables. If the final consonant turns out to start the next syllable,
+  // a matching row must have two pairs: the shortened syllable with the next one, and the previous syllable, if any,
+  // with the shortened one.
   const pairs = [withInitial(syllableKey(shortened), movedInitials[final] as number)];
   if (head !== '') pairs.push(syllables(head, shortened, 1));
   return pairs.map((pair) => ({ typed, ranges: [staying, pair] }));

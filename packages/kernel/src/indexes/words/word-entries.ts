@@ -9,7 +9,10 @@ import { countWords } from './words.ts';
 
 export const wordEnd = '\u0000';
 export const weightBytes = 2;
-/** The weight that a word gains when its share of a row doubles. */
+/**
+ * The weight that a word gains when its share doubles. A share measures how prominent the word is in a row (see
+ * `sharesOf`).
+ */
 export const weightPerDoubling = 256;
 
 /** The indexed texts of a row. Null, and a row that does not exist, count as empty. */
@@ -17,7 +20,8 @@ export const textsOf = (table: Layout, places: readonly number[], row: StoredRow
   places.map((place) => (row === null ? '' : ((cellAt(table, row, place) as string | null) ?? '')));
 
 /**
- * Keeps four significant bits, so that a small edit of a long text mostly leaves the weights of its other words alone.
+ * Rounds a text's word count down to four significant bits, so that a small edit of a long text mostly leaves the
+ * weights of its other words alone.
  */
 function roundedLength(words: number): number {
   const shift = Math.max(0, 28 - Math.clz32(words));
@@ -46,7 +50,8 @@ type Shares = ReadonlyMap<string, number>;
 const noShares: Shares = /* @__PURE__ */ new Map();
 
 /**
- * In each column, a word's share grows ever more slowly with its count, and falls with the length. The columns add up.
+ * Computes each word's share, which measures how prominent it is in a row. Within a column, the share rises with the
+ * word's count, less for each repeat, and falls with the text's length. A word's shares in all columns are summed.
  */
 export function sharesOf(texts: readonly string[]): Shares {
   let shares = noShares;
@@ -63,7 +68,7 @@ export function sharesOf(texts: readonly string[]): Shares {
   return shares;
 }
 
-/** The entries for `shares`, without those that `others` gives too. */
+/** The index entries for the words in `shares`, omitting each word that has the same weight in `others`. */
 function entriesOf(key: string, shares: Shares, others: Shares): readonly string[] {
   const entries: string[] = [];
   const middle = wordEnd + key;
@@ -88,7 +93,7 @@ export interface EntryDifference {
   readonly work: number;
 }
 
-/** How a row's entries change with its texts. Null if those are equal. */
+/** The entries to remove and add when a row's indexed texts change from `from` to `to`. Null if the texts are equal. */
 export function entryDifference(key: string, from: readonly string[], to: readonly string[]): EntryDifference | null {
   if (from.every((text, i) => text === to[i])) return null;
   const [before, after] = [sharesOf(from), sharesOf(to)];

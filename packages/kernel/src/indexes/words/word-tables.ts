@@ -124,7 +124,10 @@ ffda,2 ffdd,0 fff0,4 fff9,0 10000,1 1000c,0 1000d,1 10027,0 10028,1 1003b,0 1003
 2ee5e,0 2f800,2 2fa1e,0 30000,2 3134b,0 31350,2 3347a,0 e0000,4 e1000,0
 `;
 
-/** Ranges of letters that have a plainer form: the first, their number, and the code points of the first one's form. */
+/**
+ * Letters that are replaced by a plainer form, such as `à` by `a`. Each item is a range: its first code point, its
+ * length, and the code points that replace the first letter.
+ */
 export const plainRanges: string = `
 aa,1,61 b2,2,32 b9,1,31 ba,1,6f bc,1,31,2044,34 bd,1,31,2044,32 be,1,33,2044,34 e0,1,61 e1,1,61 e2,1,61 e3,1,61 e4,1,61
 e5,1,61 e6,1,61,65 e7,1,63 e8,1,65 e9,1,65 ea,1,65 eb,1,65 ec,1,69 ed,1,69 ee,1,69 ef,1,69 f0,1,64 f1,2,6e f3,1,6f

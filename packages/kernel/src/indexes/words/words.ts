@@ -50,9 +50,9 @@ function buildTables(): Tables {
   return { kindOf, formOf, forms, phraseWords: utf8Key(String.fromCodePoint(...long.slice(from + 1, to))).split(' ') };
 }
 
-/** The plain code points of the current text, followed by a separator. */
+/** The code points of the text being split, with case and accents removed, followed by a separator. */
 let codes = new Int32Array(1_024);
-/** A larger buffer is not kept for the next text. */
+/** If `codes` has grown beyond this length, it shrinks back before the next text. */
 const keptCodesMax = 262_144;
 /** The most code points that can replace a single one. */
 const formLengthMax = 8;
@@ -99,8 +99,8 @@ function readCodes(text: string): number {
 }
 
 /**
- * Visits the words in `codes` in order. In a script without spaces, each pair of adjacent letters is a word. An index
- * has each such letter too, which a search needs only if it stands alone.
+ * Visits the words in `codes` in order. In a script without spaces, each pair of adjacent letters is a word. For an
+ * index, each single letter of such a script is also a word. For a search, it is one only if it is in no pair.
  */
 function visitWords(length: number, use: 'index' | 'search', visit: (from: number, to: number) => void): void {
   const { kindOf } = tables as Tables;
@@ -173,8 +173,8 @@ function meet(from: number, to: number): void {
 }
 
 /**
- * How often each word of an index is in a text, in the order of first use. Work is counted by character and by
- * different word, but a character can give three words. A repeat must therefore be cheap, and creates no string.
+ * Counts each word of a text for an index, in the order of first use. A repeated word must be cheap, so it creates no
+ * string: work is charged only per character and per distinct word, yet one character can expand to three words.
  */
 export function countWords(text: string): Map<string, number> {
   met.length = 0;

@@ -42,7 +42,10 @@ class Group implements StoredRow {
   readonly version: number;
   private readonly grouping: Grouping;
   private readonly totals: Cell[];
-  /** By aggregate, the key part of its minimum or maximum. This version has no `countDistinct`. */
+  /**
+   * For each `min` or `max` aggregate, its current result encoded as in a key. Protocol version 1 has no
+   * `countDistinct`, which would need all values.
+   */
   private readonly extremes: string[] = [];
   private shown: readonly Cell[] | null = null;
 
@@ -78,7 +81,7 @@ interface Grouped {
 
 /** The groups that a query asks for, as a table of their own. */
 function groupRows(state: QueryState, table: QueryTable, asked: Query): Result<Grouped, KernelError> {
-  // This version's validation accepts only names.
+  // The casts are safe, because protocol version 1 accepts only plain column names here.
   const compiled = compileGrouping(
     table,
     (asked.groupBy ?? []) as readonly string[],
@@ -127,7 +130,10 @@ function orderParts(prepared: Planned, row: StoredRow): readonly string[] {
   return order.map(({ place }) => keyPartAt(table, row, place));
 }
 
-/** Negative when the first place comes before the second in the asked order. Ties follow the last direction. */
+/**
+ * Compares two rows by their sort values `a` and `b`; negative if the first comes first. Ties are broken by primary
+ * key, in the direction of the last sort column.
+ */
 function comparePlaces(
   order: readonly Order[],
   a: readonly string[],

@@ -35,7 +35,7 @@ export interface HistoricalTable {
   readonly table: QueryTable;
   /** The primary key and the current indexes. If rows have changed since, only those that `usefulIndexes` lists. */
   readonly accesses: readonly Access[];
-  /** The query's `search`, with the entries of that time. */
+  /** The query's `search`, reading the text index as it was at `position`. */
   readonly words?: SoughtWords | undefined;
   /** The position that the table reflects, and the time of the last change up to it (0 if none is retained). */
   readonly position: number;
@@ -50,7 +50,10 @@ interface StoredChange {
   readonly offset: number;
 }
 
-/** A converted row, or the change that replaced a row. A view would keep the whole block in memory. */
+/**
+ * A past row: the row itself if it had to be converted to the present column types, or else the location of the change
+ * that holds it. A view into the change would keep its whole block of history in memory.
+ */
 type Restored = RowView | StoredChange;
 
 const viewOf = (row: Restored): RowView =>
@@ -94,7 +97,10 @@ class PastRows extends RecordMap<RowView> {
     return new Overlay(this.present.records(low, high), this.changes);
   }
 
-  /** Returns the bytes of memory that this adds. `stored` is null if the change was converted. */
+  /**
+   * Undoes one change, and returns the bytes of memory that this adds. `stored` locates the change in history, or is
+   * null if its rows were converted to new column types.
+   */
   undo({ key, before: row, after }: UndoneChange, stored: StoredChange | null): number {
     const before = row === null ? null : (stored ?? row);
     const { changes, restored } = this;
@@ -156,7 +162,8 @@ export function* historicalTable(
 }
 
 /**
- * Timers and actions have no history. Their past is known only if it is this state, or if the tenant has never had any.
+ * `$timers` or `$actions` at a given moment. These tables have no history, so this succeeds only for the current
+ * position, or if the tenant has never had such a table.
  */
 function pastTimers(state: QueryState, table: QueryTable, at: Moment): Result<HistoricalTable, KernelError> {
   const { position: newest, timestamp } = state;
@@ -190,7 +197,7 @@ function* undoChanges(
   if (words?.ok === false) return words;
   const rows = new PastRows(table);
   const accesses = accessesOf(state, table);
-  // Rows up to this key stay as they are now.
+  // Changes to rows up to this key need not be undone, because the requested page begins after it.
   const afterKey = cursorKey(state, table, asked, effort);
   let last: WriteToLog | undefined;
   let block: ChangeBlock | null = null;
@@ -234,7 +241,8 @@ function* undoChanges(
     table: rows.isChanged ? { ...table, edit: null, rows, indexes: [] } : table,
     accesses: rows.isChanged ? [accesses[0] as Access, ...indexes.accesses()] : accesses,
     words: words?.value,
-    // Never below the table's creation, because a client continues from the position of an answer.
+    // Report no position before the table's creation, because a client may use this position as the `at` of its next
+    // query.
     position: 'position' in at ? at.position : Math.max(newest?.position ?? 0, table.created),
     timestamp: newest?.timestamp ?? 0,
   });
@@ -252,8 +260,8 @@ interface Paged {
 }
 
 /**
- * The changes of a block that the last page needed. The next page needs only some of them, because its cursor is
- * higher.
+ * Remembers which changes in a block of history the previous page had to undo. The next page starts at a higher key, so
+ * it needs only a subset of them.
  */
 interface Needed {
   readonly table: string;
@@ -264,7 +272,10 @@ interface Needed {
 
 const neededByBlock = new WeakMap<ChangeBlock, Needed>();
 
-/** The changes of a block above the cursor, or all of them if the block reaches back to the snapshot. */
+/**
+ * The changes in a block of history whose row keys are above the cursor. If the block reaches back to the position
+ * being read, all its changes are returned.
+ */
 function neededIn(
   tenantId: number,
   shapes: readonly Shape[],
@@ -292,7 +303,8 @@ function neededIn(
 }
 
 /**
- * The key up to which the query shows no row, or null. A query in the log has none: its work is replicated behaviour.
+ * The cursor's key if the query pages in ascending primary key order, or else null. It is always null for a query in
+ * the log, because skipping changes would alter its counted work, which can decide a replicated outcome.
  */
 function cursorKey(state: QueryState, table: TableState, asked: Query, effort: Effort): string | null {
   if (effort.isInLog || asked.cursor === undefined || isGrouped(asked) || asked.search !== undefined) return null;

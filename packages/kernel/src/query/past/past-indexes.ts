@@ -60,8 +60,8 @@ function mentions(part: unknown, isName: (text: string) => boolean): boolean {
 
 /**
  * The indexes whose past entries are worth rebuilding: those whose first column the query may use. `relating` is the
- * whole query, if it follows relations. In the log, only such a query gets indexes, without which it would scan a table
- * for each row.
+ * whole query, if it follows relations. A query in the log gets past indexes only if it follows relations, because it
+ * would otherwise scan a related table for each row.
  */
 export function usefulIndexes(
   { columns, references }: TableState,
@@ -88,7 +88,9 @@ interface PastIndex {
   readonly places: readonly number[];
 }
 
-/** Some indexes of a table, with the changes undone that its rows have undone. */
+/**
+ * The past state of some of a table's indexes. Each change that is undone in the rows is undone in these indexes too.
+ */
 export class PastIndexes {
   private indexes: PastIndex[] = [];
   private bytes = 0;

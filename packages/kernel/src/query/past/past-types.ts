@@ -35,7 +35,10 @@ function converted(
   return new RowView(writer, from, row.keyLength);
 }
 
-/** Undefined if one of the change's values has no form in its column's present type. */
+/**
+ * Converts the rows of a past change to the table's present column types. Undefined if a value cannot be converted, or
+ * if the rows lack a column that has no default.
+ */
 export function withPresentTypes(table: TableState, change: ChangeView, effort: Effort): UndoneChange | undefined {
   if (table.defaults.includes(undefined, change.columns.length)) return undefined;
   if (!isRetyped(change.columns, table.columns)) return change;

@@ -19,13 +19,16 @@ import type { UndoneChange } from './past-types.ts';
 export class SoughtWords {
   readonly index: IndexState;
   readonly isAny: boolean;
-  /** Whether the search may use a `RowSearch`. */
+  /** Whether the search may test the rows that `where` selects, instead of reading the text index (see `RowSearch`). */
   readonly mayReadRows: boolean;
-  /** What `raritiesOf` gives for the terms, once a ranked search for any of them knows it. */
+  /**
+   * How rare each term is in the index, as encoded by `raritiesOf`. Empty until a ranked search with `match: 'any'`
+   * sets it.
+   */
   rarities = '';
   private readonly table: QueryTable;
   private readonly effort: Effort;
-  /** The terms are these words, each with its number, and then the prefixes. */
+  /** Maps each complete word of the search to its term number. The terms in `prefixes` are numbered after them. */
   private readonly words: ReadonlyMap<string, number>;
   private readonly prefixes: readonly Prefix[];
   private past: PastEntries | undefined;
@@ -40,8 +43,8 @@ export class SoughtWords {
     this.table = table;
     this.effort = effort;
     const prefixes = typed === undefined ? [] : isWider ? prefixesOf(typed) : [plainPrefix(typed)];
-    // With `match: 'any'`, keep only the last prefix, which covers the whole typed word. The one before it would match
-    // too many rows by itself.
+    // A partly typed Korean word can give two prefixes. With `match: 'any'`, keep only the last, which covers the whole
+    // typed word. The first would match too many rows by itself.
     this.prefixes = this.isAny ? prefixes.slice(-1) : prefixes;
     this.words = new Map(Array.from(new Set(words), (word, term) => [word, term]));
     effort.chargePlanning(text.length);
@@ -81,7 +84,9 @@ export class SoughtWords {
     return textsOf(this.table, this.index.places, row);
   }
 
-  /** What `matches` gives for a row, from its texts alone. Null if it does not match. */
+  /**
+   * Scores a row from its texts, without the index, with the same result as `matches`. Null if the row does not match.
+   */
   matchOf(key: string, texts: readonly string[]): Match | null {
     const { words, prefixes, isAny } = this;
     const weights = new Map<number, number>();

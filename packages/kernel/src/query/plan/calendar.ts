@@ -17,7 +17,7 @@ const modulo = (value: number, by: number): number => value - Math.floor(value /
 const daysBeforeYear = (yearOfEra: number): number =>
   365 * yearOfEra + Math.floor(yearOfEra / 4) - Math.floor(yearOfEra / 100);
 
-/** The days of its month or year that precede a day, which is counted from 1970. */
+/** The number of earlier days in the month or year that contains `day`. `day` counts from 1970-01-01. */
 function daysInto(day: number, unit: 'month' | 'year'): number {
   const dayOfEra = modulo(day + epochDay, eraDays);
   const leapDays = Math.floor(dayOfEra / 1_460) - Math.floor(dayOfEra / 36_524) + Math.floor(dayOfEra / 146_096);
@@ -36,7 +36,7 @@ function minuteOf(timeUs: number | bigint): number {
   return (timeUs - restUs) / minuteUs - (restUs < 0 ? 1 : 0);
 }
 
-/** The number of a zone's changes up to a minute. */
+/** How often the zone's UTC offset has changed up to and including this UTC minute. */
 function changesUpTo({ offsetChanges: changes }: LocalTime, minute: number): number {
   if (changes === undefined) return 0;
   let low = 0;
@@ -51,7 +51,10 @@ function changesUpTo({ offsetChanges: changes }: LocalTime, minute: number): num
 const offsetAfter = (zone: LocalTime, changes: number): number =>
   (changes === 0 ? zone.utcOffsetMinutes : zone.offsetChanges?.[2 * changes - 1]) ?? 0;
 
-/** The first minute after this many changes at which the clocks show a local minute or a later one. */
+/**
+ * The first UTC minute at which the zone's clocks show the minute `local` or later. The search starts after the first
+ * `changes` changes of the zone's offset.
+ */
 function whenReached(zone: LocalTime, local: number, changes: number): number {
   for (let i = changes; ; i++) {
     const from = i === 0 ? -Infinity : (zone.offsetChanges?.[2 * i - 2] as number);
@@ -69,7 +72,8 @@ export function datePart(timeUs: number | bigint, part: DatePart, zone: LocalTim
   // 1970 began on a Thursday.
   if (part === 'weekday') return modulo(day + 3, 7) + 1;
   if (part === 'day') return daysInto(day, 'month') + 1;
-  // Each month and year starts within a few days of a multiple of the mean length.
+  // Dividing by the mean length of a year or month and rounding gives the exact result, because each starts within a
+  // few days of a multiple of that length.
   const yearDays = eraDays / 400;
   if (part === 'year') return 1970 + Math.round((day - daysInto(day, 'year')) / yearDays);
   return 1 + Math.round((12 * (daysInto(day, 'year') - daysInto(day, 'month'))) / yearDays);

@@ -20,7 +20,10 @@ import { findTenant, type KernelState, type QueryTable } from '../../state/state
 
 /** The sort values and key of a page's last row. */
 export interface Place {
-  /** Comparable forms of the `orderBy` columns, or the score and the rarities in a ranked search. */
+  /**
+   * The row's values in the `orderBy` columns, in comparable form. A ranked search has one string instead: the row's
+   * score, followed by any weights for the rarity of its terms.
+   */
   readonly order: readonly string[];
   /** Key parts of the primary key columns. */
   readonly key: readonly string[];
@@ -39,7 +42,10 @@ interface Scope extends Paged {
 export const cursorClusterOf = (state: Scope['state'], tenantId: number): string | null =>
   state.restored === null ? null : lineageOf(state, findTenant(state, tenantId)).cursorCluster;
 
-/** The packed start of the queries of one form: all members that a cursor is bound to, up to the value of `where`. */
+/**
+ * Caches the start of the packed query that a cursor's hash covers: everything before the value of `where`. Queries
+ * that differ only in their condition share it.
+ */
 export interface CursorStart {
   known: { readonly tenantId: number; readonly table: string; readonly data: DataView } | null;
 }
@@ -146,12 +152,15 @@ function partsOf(cursor: string): readonly Plain[] {
   return plain?.ok === true && Array.isArray(plain.value) ? plain.value : [];
 }
 
-/** In a ranked search's cursor, the rarities follow a score of this length. */
+/**
+ * The bytes of the score in a ranked search's cursor. Any bytes after it hold the rarity of each term, so that all
+ * pages compute scores alike.
+ */
 export const scoreBytes = 8;
 
 /**
- * Makes the first page of a ranked search use the rarities in one of its cursors, so that it still fits the later
- * pages.
+ * Makes a ranked search read its first page again with the term rarities stored in `cursor`, so that its scores agree
+ * with those of later pages. It does so by giving the query a cursor above every possible score.
  */
 export function rankedLike(query: Query, cursor: string): Query {
   if (!isRanked(query) || query.cursor !== undefined) return query;
@@ -180,7 +189,10 @@ export function carryCursor(
   return encodeCursor(shapeOf({ query: to, table, order, state }), { order: sorted, key });
 }
 
-/** Whether the query reads its first page, to which `offset` applies. A cursor from `rankedLike` names no row. */
+/**
+ * Whether the query reads its first page, to which `offset` applies. A cursor from `rankedLike`, recognised by its
+ * empty key, also starts at the first page.
+ */
 export const isFirstPage = (query: Query, after: Place | undefined): boolean =>
   after === undefined || (query.search?.match === 'any' && after.key.every((part) => part === ''));
 

@@ -18,7 +18,7 @@ export type Steps<T> = Generator<undefined, T, undefined>;
 
 /** Work per slice: about a millisecond. */
 export const sliceWork = 8_192;
-/** The least work of a scan that continues after a pause. */
+/** The work that `allowProgress` grants a resumed scan, even if the slice is used up. */
 const progressWork = 1_024;
 /** Work to find a row by its key. */
 export const lookupWork = 12;
@@ -29,12 +29,16 @@ export const bytesPerWork = 16;
 export const sliceMissesMax = 8;
 /** Cache misses after which a search in the log is worth starting again in slices. */
 const deferralMisses = 4 * sliceMissesMax;
-/** What a miss counts for when callers share time. It is never part of `Effort.work`, on which plans depend. */
+/**
+ * The work that a cache miss is charged as when time is shared between callers. It is never added to `Effort.work`,
+ * because the choice of plan depends on that and must not depend on the cache.
+ */
 export const missWork = 256;
 
 /**
- * Later writes that a read may undo in passing, and that a slice undoes if there are more: a few milliseconds. It is
- * large so that a query can keep up with a busy table.
+ * To read its snapshot, a paused query must undo the writes made since. Up to this many are undone as part of a read. A
+ * larger backlog gets slices of its own, each of this many writes, which take a few milliseconds. The number is large
+ * so that a query can keep up with a busy table.
  */
 export const undoneWritesMax = 4_096;
 /** Planning below this much work is not reported as rows examined. */
@@ -60,13 +64,13 @@ export class Effort {
   relatedRows = 0;
   /** Set if the current row's test has paused among its related rows. Its scan must offer that row again. */
   isWaiting = false;
-  /** The work on computed columns, as a number of rows that `rowsMax` limits. */
+  /** The work spent on computed columns, converted to an equivalent number of rows so that `rowsMax` can limit it. */
   computedRows = 0;
   /** The size at which a page ends. A caller that does not send the rows may raise it. */
   pageBytesMax = queryReplyBytesMax;
-  /** If the caller sets it, it receives the levels of the query's `with`. */
+  /** If the caller sets this list, each relation that the query's `with` follows is added to it. */
   followed: FollowedRelation[] | undefined;
-  /** Only a `Tracer` reads these two. */
+  /** The query and its chosen route, recorded only so that a `Tracer` can report them. */
   query: Query | undefined = undefined;
   route: Route | undefined = undefined;
   /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
@@ -75,10 +79,16 @@ export class Effort {
   readonly isInLog: boolean;
   private readonly afterMisses: AfterMisses;
   private sliceEnd = sliceWork;
-  /** The count of segment reads that interrupts the slice, and whether it has. */
+  /**
+   * The slice is interrupted when `segmentReads.count` reaches `readsEnd`. `wasInterrupted` records that this has
+   * happened.
+   */
   private readsEnd = Number.POSITIVE_INFINITY;
   private wasInterrupted = false;
-  /** The maps that it reads, with the bytes of their overlays that `memoryBytes` includes. */
+  /**
+   * The maps that the query reads. `overlayBytes` is the memory taken by a map's undone writes, as far as `memoryBytes`
+   * has counted it.
+   */
   private readonly maps: { readonly map: RecordMap<unknown>; overlayBytes: number }[] = [];
 
   constructor(isInLog: boolean, afterMisses: AfterMisses = isInLog ? 'continue' : 'pause') {
@@ -120,7 +130,10 @@ export class Effort {
     return this.memoryBytes > queryMemoryBytesMax;
   }
 
-  /** Returns false if the slice went into undoing later writes, and the computation must not continue yet. */
+  /**
+   * Starts the next slice of work. Returns false if the slice was used up undoing writes made since the query's
+   * snapshot; the computation must then wait for another slice.
+   */
   startSlice(): boolean {
     if (!this.wasInterrupted || this.isSpent) this.sliceEnd = this.work + sliceWork;
     this.wasInterrupted = false;
@@ -129,7 +142,9 @@ export class Effort {
     return true;
   }
 
-  /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
+  /**
+   * Undoes some of the writes that a map has had since the query's snapshot. Returns true if it is cheap to read now.
+   */
   prepare(rows: object): boolean {
     // A query in the log reads the current state, so it has nothing to undo. The cost of undoing differs between
     // replicas, and must not count for it.

@@ -1,7 +1,8 @@
 import type { KernelError } from '@kimberlite/language';
 
 /**
- * Ends a query from within an expression. Scans and sinks have no results to carry an error, so the query catches this.
+ * Thrown when an expression fails, for example by overflow. The scanning code in between cannot return an error, so the
+ * query's top level catches this and returns `rejection`.
  */
 export class ComputationFailure extends Error {
   readonly rejection: KernelError;

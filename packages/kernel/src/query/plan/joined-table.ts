@@ -10,8 +10,9 @@ import { compileProgram, type Program } from './program.ts';
 import { hasRelations } from './query-tables.ts';
 import { endColumn, followPath, pathProblem, type Tables } from './reference-path.ts';
 
-// A computed column, or a path in `select`, `orderBy`, `groupBy` or an aggregate, becomes a nullable column after the
-// table's own, so the code for those needs no other notion of them. joins.ts supplies the cells.
+// A query treats each computed column, and each path through references such as `customer.name`, as an extra nullable
+// column after the table's own. The code for `select`, `orderBy`, `groupBy` and aggregates therefore handles only plain
+// columns. joins.ts supplies the cells.
 
 export interface JoinedColumn {
   /** Its place in the joined table. */
@@ -39,7 +40,10 @@ export function ownPlaces({ places, joined }: JoinedTable): number[] {
 
 const nameOf = (item: string | { readonly column: string }): string => (typeof item === 'string' ? item : item.column);
 
-/** In a grouped query, `select` and `orderBy` refer to the result instead. */
+/**
+ * The names of source columns that the query uses outside conditions. For a grouped query that excludes `select` and
+ * `orderBy`, which name columns of the grouped result.
+ */
 function namesIn({ select = [], orderBy = [], groupBy, aggregates }: Columns): readonly string[] {
   if (groupBy === undefined && aggregates === undefined) return [...select, ...orderBy.map(nameOf)];
   return [
@@ -67,7 +71,10 @@ export const withComputedColumns = (program: Program): JoinedTable =>
     { program },
   );
 
-/** Paths share the references that they start with. */
+/**
+ * Counts the joins that the paths need. Paths with a common start, such as `customer.name` and `customer.city`, share a
+ * join.
+ */
 function joinsIn(columns: readonly JoinedColumn[]): number {
   const joins = new Set<string>();
   for (const { steps } of columns) {

@@ -37,11 +37,14 @@ const point = (part: string): Interval => ({ low: part, high: endOf(part), isPoi
  */
 const clip = (operand: string): string => operand.slice(0, keyBytesMax + 1);
 
-/** Combinations of listed values of several columns, beyond which later columns do not narrow the ranges. */
+/**
+ * The most key ranges to form by combining the listed values of an index's columns. If another column would exceed it,
+ * that column and later ones do not narrow the scan.
+ */
 const rangesMax = 1_024;
 /**
- * A longer list still combines with single values of other columns, if repeating those takes at most this many bytes
- * each.
+ * A list of more than `rangesMax` values may still be combined with a single value of another column, if that value has
+ * at most this many bytes. Every range repeats the value.
  */
 const repeatedBytesMax = 256;
 
@@ -98,7 +101,10 @@ function remembered(predicate: Predicate, place: number, values: Values, inputs:
   return values;
 }
 
-/** Whether every row matches that has one of the column's values. */
+/**
+ * Whether the predicate consists only of comparisons on the column at `place`, so that every row within the derived
+ * intervals matches.
+ */
 function isDecidedBy(predicate: Predicate, place: number): boolean {
   if (predicate.kind === 'test' || predicate.kind === 'in') return predicate.place === place;
   return 'parts' in predicate && predicate.parts.every((part) => isDecidedBy(part, place));
@@ -112,7 +118,8 @@ function compoundValues(compound: Compound, place: number): Values {
   for (const part of compound.parts) {
     const values = valuesOf(part, place);
     inputs += values.length;
-    // Long lists go last, so that each is passed only once.
+    // In an `and`, intersect short lists at once and leave long ones for the end, so that each long list is traversed
+    // only once.
     if (compound.kind === 'and' && values.length <= rangesMax) shared = intersection(shared, values);
     else lists.push(values);
   }
@@ -142,7 +149,10 @@ export const withPrefixes = (ranges: readonly KeyRange[], prefixes: readonly str
 export interface Narrowing {
   /** Ascending and disjoint. */
   readonly ranges: readonly KeyRange[];
-  /** Two for each leading column with listed values, and one for a range after them. 0: the ranges hold all keys. */
+  /**
+   * How well the condition narrows the scan: 2 for each leading column with listed values, plus 1 for a range on the
+   * next column. 0 means a full scan.
+   */
   readonly score: number;
   /** Every row in the ranges matches. */
   readonly isExact: boolean;

@@ -78,7 +78,7 @@ function unwrapped({ type: from, evaluate }: Term, type: TermType): Evaluate {
   };
 }
 
-/** Gives a term the common type of a choice. */
+/** Converts a term to `type`, the common result type of an operator that returns one of several operands. */
 function widened(term: Term, type: TermType): Evaluate {
   const read = unwrapped(term, type);
   if (term.type === type || !isNumber(type)) return read;
@@ -180,7 +180,10 @@ function choice(terms: readonly Term[], type: TermType): Evaluate {
   };
 }
 
-/** The terms fit the operator's signature, and `type` is its result for them. */
+/**
+ * Builds the function that evaluates an operation. The caller has checked the operands' types, and `type` is the
+ * result's type.
+ */
 export function evaluatorOf(
   { operator, setting }: WrittenOperation,
   terms: readonly Term[],

@@ -19,7 +19,7 @@ const copyOf = (cell: Cell): Cell => (cell instanceof Uint8Array ? new Uint8Arra
 
 type Shown = Pick<Prepared, 'table' | 'shown' | 'limit'>;
 
-/** What all rows of a form of query have in common. */
+/** The layout of result rows, shared by queries that differ only in their values. */
 interface RowShape {
   readonly maker: RowMaker;
   /** The bytes that a row counts for, apart from its cells. */
@@ -91,7 +91,7 @@ export class Page {
       const at = view === null ? -1 : view.locate(place);
       const isPacked = view !== null && at >= 0;
       const cell = isPacked ? readCell(view.memory, at) : copyOf(cellAt(this.table, row, place));
-      // A packed text has its size at hand, which spares a pass over it.
+      // Take a packed text's size from its stored length, which is cheaper than measuring the decoded string.
       bytes += isPacked && typeof cell === 'string' ? cellEnd(view.memory.data, at) - at : cellBytes(cell);
       values[i] = shape.isJson[i] === true ? showCell('json', cell) : cell;
     }
@@ -102,7 +102,7 @@ export class Page {
     return true;
   }
 
-  /** Starts another page. The lists of this one stay as they are. */
+  /** Starts another page with new arrays, so a caller may keep the previous `rows` and `ends`. */
   restart(): void {
     this.rows = [];
     this.ends = [];

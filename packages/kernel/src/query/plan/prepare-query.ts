@@ -54,7 +54,7 @@ export interface QueryState
   > {
   /** The protocol version in force, for a Query in the log. Other queries follow the newest rules. */
   readonly version?: number;
-  /** Replaces the folding that follows from `version`. */
+  /** The case folding for `ignoreCase`, if it differs from the one that `version` implies. */
   readonly folding?: Folding;
   /** Replaces `version` for the rules of a text search. */
   readonly searchVersion?: number;
@@ -72,7 +72,7 @@ export interface Prepared {
   readonly table: QueryTable;
   readonly predicate: Predicate;
   readonly order: readonly Order[];
-  /** `order`, then the primary key in the last direction. */
+  /** `order` with the primary key appended to break ties, in the direction of the last sort column. */
   readonly totalOrder: readonly Order[];
   readonly after: Place | undefined;
   readonly limit: number;

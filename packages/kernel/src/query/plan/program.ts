@@ -47,7 +47,7 @@ export interface Count {
   readonly where: Where;
 }
 
-/** What one computed column reads, also through others. */
+/** What one computed column reads, directly or through other computed columns. */
 interface Uses {
   readonly name: string;
   readonly inputs: Set<number>;
@@ -82,7 +82,10 @@ const isSpelled = (type: TermType): type is ColumnType => ['timestamp', 'decimal
 class Compiler {
   readonly inputs: Input[] = [];
   readonly counts: Count[] = [];
-  /** Null while a column is being compiled. */
+  /**
+   * The compiled columns by name. An entry is null while that column is being compiled, which reveals circular
+   * definitions.
+   */
   private readonly columns = new Map<string, ComputedColumn | null>();
   private readonly inputsByPath = new Map<string, number>();
   private readonly state: Tables;

@@ -2,13 +2,13 @@ import type { Result } from '@kimberlite/base';
 import type { Column, KernelError, Query } from '@kimberlite/language';
 import type { QueryTable } from '../../state/state.ts';
 
-// Applications repeat a few forms of query with different operands, so the names of each form are resolved once per
-// schema. Resolving counts as no work, so no outcome shows whether a form was known. An entry is added only when it is
-// complete.
+// A query's form is the query without its operand values. Applications repeat a few forms, so each form's column names
+// are resolved once per schema and cached. Resolving is not counted as work, so a cache hit cannot change an outcome.
+// An entry is added only when it is complete.
 
-/** Forms of one table, which are compared one by one. The oldest is dropped. */
+/** The most query forms cached for one table, kept low because lookup is linear. Beyond it the oldest is dropped. */
 const formsPerTableMax = 16;
-/** Forms that are added before all are dropped. It bounds their memory, which no budget covers. */
+/** The whole cache is cleared after this many forms have been added. That bounds its memory, which no budget covers. */
 const formsMax = 512;
 
 /** Appends the names and values of plain data. A list starts with its size, and an object lies between two marks. */
@@ -47,7 +47,8 @@ export function oncePerForm<Member extends keyof Query, T>(
   members: readonly Member[],
   resolve: Resolve<Member, T>,
 ): Resolve<Member, T> {
-  // A change to a table's columns replaces their list.
+  // The cache is keyed by the table's array of columns. Altering the columns replaces that array, so stale entries are
+  // never found.
   let known = new WeakMap<readonly Column[], readonly { form: unknown[]; resolved: Result<T, KernelError> }[]>();
   let added = 0;
   return (table, query, form = []) => {
