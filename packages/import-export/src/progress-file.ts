@@ -5,7 +5,10 @@ import { fail, writeAtomically } from '@kimberlite/tooling';
 
 export const progressFileOf = (file: string): string => `${file}.progress`;
 
-/** What each kind of work counts. Their progress files have the same name, and none may resume from another's. */
+/**
+ * The field that identifies the progress file of each kind of work. All kinds use the same file name, so this keeps an
+ * import, for example, from resuming from an export's progress.
+ */
 const counted = { export: 'bytes', import: 'lines', rows: 'records' } as const;
 
 /** The saved progress of this kind of work, or null if there is none. Throws if the file is not a JSON object. */
@@ -45,7 +48,7 @@ export function noteProgress(file: string, progress: object): boolean {
   }
 }
 
-/** `name` is the file as the user typed it. */
+/** Throws if the file is an interrupted export. `name` is the file as the user typed it, for the error message. */
 export function refuseUnfinishedExport(file: string, name: string): void {
   if (readProgress(file, 'export') === null) return;
   const fix = `Finish it with: kimberlite export --out ${name} --resume. To import the partial export, remove ${progressFileOf(name)}`;

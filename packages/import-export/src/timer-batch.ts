@@ -29,13 +29,17 @@ export const mayStartActions = ({ call, commands }: Row): boolean =>
   (Array.isArray(commands) && commands.some((part) => isRecord(part) && part['type'] === 'StartAction'));
 
 /**
- * The origin of a timer whose file names none, as those of releases before 0.6.0 do. Every import of the file then
- * gives the timer's actions the same ids.
+ * A default `origin`, from which the ids of a timer's actions derive, for an exported timer that has none. Exports from
+ * before release 0.6.0 have no origins. It depends only on the timer's name, so every import of the file gives the same
+ * ids.
  */
 export const impliedOrigin = (timer: unknown): string =>
   `${createHash('sha256').update(String(timer)).digest('hex').slice(0, 32)}@0`;
 
-/** A `$version` that no row has, because a cluster's first command cannot write one. */
+/**
+ * A `$version` that no row can have. A row's version is the position of its last write, and the command at position 1
+ * cannot write a row, because no table exists yet.
+ */
 export const noVersion = 1;
 
 /**

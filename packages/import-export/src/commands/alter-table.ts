@@ -35,7 +35,7 @@ async function settledTable(
 ): Promise<Row | undefined> {
   const query = { tenantId: command['tenantId'], table: '$tables', where: { table: command['table'] } };
   for (;;) {
-    // The alteration survives a failover, so the wait does too.
+    // Keep waiting after a retryable error, because the alteration continues across a failover.
     const answer = await ask({ query: (each) => client.query(each, { signal }) }, query).catch((error: unknown) => {
       if (signal.aborted || reportOf(error).retryable !== true) throw error;
     });
@@ -59,7 +59,10 @@ const isEmpty = ({ type: _type, tenantId: _tenantId, table: _table, ...members }
     (member) => (!isObject(member) && !Array.isArray(member)) || Object.keys(member).length === 0,
   );
 
-/** The result of an alteration that went on in the background. */
+/**
+ * Returns the final result of an AlterTable. If its first result, `begun`, says that it continues in the background,
+ * waits for it to end.
+ */
 async function ending(client: Database, command: Row, begun: ExecRow, options: AlterOptions): Promise<ExecRow> {
   if (!begun.ok || !isObject(begun.result) || begun.result['state'] !== 'building') return begun;
   const failure = (await settledTable(client, command, options))?.['lastFailure'];

@@ -5,7 +5,10 @@ import { type ExecRow, executeOne, type Reporter } from '@kimberlite/tooling';
 
 type Options = { readonly signal: AbortSignal };
 
-/** The rejections of a valid CarryOver that do not stop an import, because its rows are still of use. */
+/**
+ * The rejections of a CarryOver command, which restores id counters and token revocations, that only cause a warning.
+ * The import goes on, because the rows are useful without them. Each value says how to make the command succeed.
+ */
 const remedies: Readonly<Record<string, string>> = {
   PermissionDenied: 'with an admin token for all tenants',
   InvalidCommand: 'once the cluster runs protocol version 6',
@@ -20,7 +23,10 @@ function covers(
   return kind === 'tenant' || (kind === 'subject' && name === subject);
 }
 
-/** Sends the ids and revocations of an export, and warns of those that the cluster or the token cannot take. */
+/**
+ * Imports an export's id counters and token revocations. Warns if the cluster is too old for them, or the import's
+ * token may not set them.
+ */
 export class CarryOverImport {
   private readonly caller: Caller | null;
   private readonly reporter: Reporter;
@@ -31,7 +37,7 @@ export class CarryOverImport {
     this.reporter = reporter;
   }
 
-  /** Returns null if the command is left out. */
+  /** Submits a CarryOver command. Returns null if the command is skipped with a warning. */
   async send(client: Database, given: unknown, options: Options): Promise<ExecRow | null> {
     const valid = validate(given);
     if (!valid.ok || valid.value.type !== 'CarryOver') return executeOne(client, given, options);

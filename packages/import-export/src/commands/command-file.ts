@@ -12,17 +12,18 @@ import { type CommandLine, commandLines } from './command-lines.ts';
 export interface CommandProgress {
   /** The number of leading lines that are applied. */
   readonly lines: number;
-  /** Tenants that those lines would have created, but that already existed. */
+  /** Tenants whose CreateTenant was skipped because they already existed. */
   readonly tenantsThere: readonly unknown[];
   /** Indexes and projections that may still be building. */
   readonly building: readonly Derived[];
   /**
-   * Hashes of commands after those lines that are applied too: they were in flight, or are part of an unfinished array.
+   * Hashes of applied commands beyond the first `lines` lines, which a resumed import must skip. They were in flight
+   * when the import stopped, or belong to a partly applied array.
    */
   readonly ahead: readonly string[];
-  /** The tables that those lines define, by tenant and name, and whether each already existed. */
+  /** For each table that the file has defined so far, by tenant and name, whether it existed before the import. */
   readonly tables: Readonly<Record<string, boolean>>;
-  /** Tenants whose work the import may still be holding. */
+  /** Tenants whose timers and actions the import has paused, and may not have released yet. */
   readonly paused?: readonly number[];
 }
 

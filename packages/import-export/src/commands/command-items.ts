@@ -13,9 +13,9 @@ export interface Item {
   /** Its place in the array, from 1, or null if the line is not an array. */
   readonly place: number | null;
   readonly endsLine: boolean;
-  /** Identifies it when the import resumes. */
+  /** The item's text. A resumed import recognizes an applied item by the hash of these bytes. */
   readonly bytes: Uint8Array;
-  /** Undefined if the line has nothing to send. */
+  /** The parsed command. Undefined if the line has nothing to send. */
   readonly command: unknown;
 }
 

@@ -6,7 +6,7 @@ import { isRoundedTime, readUnambiguousDate, type TimeFlags } from '../values/ti
 
 type Row = Readonly<Record<string, unknown>>;
 
-/** Tables whose column types are cached. */
+/** The most tables whose column types are cached. */
 const cachedTablesMax = 4_096;
 
 /** Text with the digits of a date, other than the forms that commands accept as they are. */
@@ -32,7 +32,10 @@ export class CommandTimestamps {
     this.flags = flags;
   }
 
-  /** Call it for each command in order, and only after the previous one was submitted. */
+  /**
+   * Returns the command with its timestamps rewritten. Call it in file order, and only after the previous command was
+   * submitted, because that command may create or alter the table whose column types are needed.
+   */
   async rewrite(command: unknown, line: number, outerTenant?: unknown): Promise<unknown> {
     if (!isObject(command)) return command;
     const { type, table, commands, tenantId = outerTenant } = command;
@@ -63,7 +66,7 @@ export class CommandTimestamps {
     return types;
   }
 
-  /** Leaves text that is no date alone, so that the cluster rejects it as usual. */
+  /** Converts the texts in a row's timestamp columns. A text that is not a date is left for the cluster to reject. */
   private rewriteRow(row: Row, types: ColumnTypes, line: number): Row {
     const rewritten = { ...row };
     for (const [name, field] of Object.entries(row)) {

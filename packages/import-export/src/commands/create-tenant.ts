@@ -5,7 +5,10 @@ import { tenantOf } from './command-items.ts';
 
 type Options = { readonly signal: AbortSignal };
 
-/** Marks the tenant as imported if the cluster can do so. The file lacks the mark, so that any release can read it. */
+/**
+ * Submits a CreateTenant with `imported: true`, and again without that flag if the cluster is too old for it. Export
+ * files omit the flag, so that any release can import them.
+ */
 async function createMarked(client: Database, command: unknown, options: Options): Promise<ExecRow> {
   // Do not mark a command that has an idempotency id, because it must stay as it was first sent. An exported
   // CreateTenant has no such id.
@@ -14,7 +17,10 @@ async function createMarked(client: Database, command: unknown, options: Options
   return row !== null && (row.ok || row.error.code !== 'InvalidCommand') ? row : executeOne(client, command, options);
 }
 
-/** A tenant's token may not create its tenant, but may import into it if it exists. */
+/**
+ * Submits a CreateTenant. A token that is limited to one tenant may not create that tenant, but may import into it. So
+ * if permission is denied and the tenant exists, the result is `TenantAlreadyExists`, which the import accepts.
+ */
 export async function createTenant(client: Database, command: unknown, options: Options): Promise<ExecRow> {
   const row = await createMarked(client, command, options);
   if (row.ok || row.error.code !== 'PermissionDenied') return row;

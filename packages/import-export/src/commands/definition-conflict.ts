@@ -43,7 +43,10 @@ function definitionOf(command: Command): Definition | null {
 
 const show = (value: unknown): string => JSON.stringify(value);
 
-/** A `where` without optional `eq`s, and without the punctuation of JSON paths, which the cluster respells. */
+/**
+ * Normalizes a `where` for comparison with the cluster's copy, which may be spelled differently. `{ eq: x }` becomes
+ * `x`, and JSON paths lose their dots, brackets and quotes.
+ */
 function comparable(where: unknown): unknown {
   if (Array.isArray(where)) return where.map(comparable);
   if (!isObject(where)) return where;
@@ -68,7 +71,10 @@ function namedConflict(existing: Row, kind: 'reference' | 'check', wanted: Row, 
   return null;
 }
 
-/** A rule of a column that the existing one lacks. The cluster would accept the rows without it. */
+/**
+ * Describes how the existing column, `found`, lacks a rule that the file defines for it, or returns null. The import
+ * must check this itself, because the cluster would accept the rows anyway.
+ */
 function lackedRule({ type, values, generated }: Column, found: ColumnShape): string | null {
   const foundType = found.type.replace('?', '');
   // A bytes column must match in both directions. Bytes are written as base64, so text and bytes columns would silently

@@ -8,7 +8,8 @@ const keyOf = (tenantId: unknown, table: unknown): string => `${String(tenantId)
 
 /**
  * The tables that a file of commands defines. An export adds references after the rows, but a table that existed before
- * the import may enforce them already. Its rows must then be allowed to wait for their parents.
+ * the import may enforce them already. A row of such a table may be rejected because the row that it refers to comes
+ * later in the file, so it is kept and written again later.
  */
 export class FileTables {
   /** By tenant and name, whether the table existed. */
@@ -21,7 +22,7 @@ export class FileTables {
     for (const [key, existed] of Object.entries(saved)) this.note(key, existed);
   }
 
-  /** The form in which a progress file stores them. */
+  /** Whether each of the file's tables existed before the import, in the form that the progress file stores. */
   saved(): Readonly<Record<string, boolean>> {
     return Object.fromEntries(this.existed);
   }
@@ -37,7 +38,7 @@ export class FileTables {
     if (existed) this.unread.add(Number.parseInt(key, 10));
   }
 
-  /** Whether the command is about one of the tables. */
+  /** Whether the command's table is one that the file defines. */
   defines(command: unknown): boolean {
     return isObject(command) && this.existed.has(keyOf(command['tenantId'], command['table']));
   }
@@ -56,7 +57,10 @@ export class FileTables {
     }
   }
 
-  /** Whether the command writes a whole row of a table that existed with references. */
+  /**
+   * Whether the command can be put off if its parent row is missing. It must write a whole row to a table that had
+   * references before the import.
+   */
   mayWait(command: unknown): command is RowCommand {
     if (this.links.size === 0 || !isObject(command) || command['type'] !== 'Upsert') return false;
     const key = keyOf(command['tenantId'], command['table']);

@@ -36,7 +36,7 @@ import { TimerImport } from './import-timers.ts';
 import { createWithPartialFolding, partialFoldingNote, rebuildWithPartialFolding } from './partial-folding.ts';
 import { WorkPause } from './work-pause.ts';
 
-/** Commands in flight. They still take effect in order. */
+/** The most commands in flight at once. They still take effect in order. */
 const inFlightMax = 1_024;
 /** Lines between two updates of the progress file. */
 const keepEvery = 8_192;
@@ -68,7 +68,7 @@ export interface LeftOut {
 }
 
 export interface CommandsResult {
-  /** Both counts include what an earlier run applied. */
+  /** The numbers of lines and of commands that are applied, including those of an earlier run that this one resumed. */
   readonly lines: number;
   readonly commands: number;
   /** Commands of this run that were skipped because their tenant, table, index or constraints existed. */
@@ -97,7 +97,8 @@ export async function importCommands(
     });
     source.finish();
   } catch (error) {
-    // A file of rows that was given without --table leaves nothing to resume.
+    // Save the progress only if the file holds commands. A file of plain rows, given without --table by mistake, leaves
+    // nothing to resume.
     if (running.hasCommands) running.keep();
     throw error;
   } finally {
@@ -125,7 +126,10 @@ interface Waiting {
   readonly makes: unknown;
 }
 
-/** Submits a command that creates something. A name that is taken by something incompatible is a failure of its own. */
+/**
+ * Submits a command that creates a table, index or projection. If the name exists with an incompatible definition, the
+ * result is `DefinitionConflict`, which stops the import.
+ */
 async function define(client: Database, command: unknown, options: { readonly signal: AbortSignal }): Promise<ExecRow> {
   const row = await executeOne(client, command, options);
   if (row.ok || !alreadyThere.has(row.error.code)) return row;
@@ -185,7 +189,7 @@ class Import {
    * are due soon wait for the remaining timers.
    */
   private settled = 0;
-  /** Whether a row that may have to wait was submitted since the waiting rows were last written. */
+  /** Whether a row whose parent may be missing was submitted since the last `writeOrphans`. */
   private mayHaveOrphans = false;
   private orphans: WaitingRows | null = null;
   /** Whether the last command was a batch of timers. */
@@ -222,7 +226,8 @@ class Import {
       hold: flags.hold === true,
     };
     this.orphans = orphans;
-    // With --hold, forget the holds that an earlier run has placed, so that they stay until the operator releases them.
+    // With --hold, forget which tenants' timers an earlier run has paused. This run then does not release them, and
+    // they stay paused until the operator does.
     if (session.hold) this.pause.tenants.clear();
     try {
       for await (const { number, bytes } of this.source.lines()) {
@@ -243,7 +248,8 @@ class Import {
       await this.setDueTimers(session);
       await this.pause.release(session);
     } catch (error) {
-      // Release the holds after a failure too, because the import may never be resumed, and the tenant may be in use.
+      // Release the paused timers and actions after a failure too, because the import may never be resumed, and the
+      // tenant may be in use.
       await this.pause.release(session).catch(() => this.reporter.note(stillHeld));
       throw error;
     } finally {
@@ -304,7 +310,10 @@ class Import {
     await this.settle(0);
   }
 
-  /** Later lines may rely on the new schema, so they wait until the cluster has checked the rows. */
+  /**
+   * Submits an AlterTable, and waits until the cluster has checked the existing rows, because later lines may rely on
+   * the new schema.
+   */
   private async alter(
     { client, options }: Session,
     item: Item,
@@ -381,7 +390,10 @@ class Import {
     await this.pause.release(session);
   }
 
-  /** Whether commands of settled lines have yet to be sent. */
+  /**
+   * Whether the import still keeps back commands from lines that it has processed: rows whose parents are missing, or
+   * timers that are due soon.
+   */
   private get isHolding(): boolean {
     return Boolean(this.orphans?.size || this.timers?.waiting);
   }
@@ -499,7 +511,10 @@ class Import {
     if (derived !== null) this.building.push(derived);
   }
 
-  /** Records the commands that were applied after a rejected line, because a repeated Insert would be rejected. */
+  /**
+   * After a rejected line, waits for the commands still in flight, and records those that were applied. A resumed
+   * import must skip them, because a repeated Insert would be rejected.
+   */
   private async lookAhead(): Promise<void> {
     for (const { item, row } of this.waiting.splice(0)) {
       const there = await row;
@@ -514,7 +529,10 @@ class Import {
 const leftOut: ExecRow = { ok: true, position: 0, op: 0, timestamp: 0, isReplay: false };
 const sentBefore: ExecRow = { ...leftOut, isReplay: true };
 
-/** `doneUpTo` is null unless earlier rows still wait for their parents. */
+/**
+ * The error for a rejected command. `doneUpTo` is the last fully applied line if rows or timers from earlier lines are
+ * still unsent, and otherwise null.
+ */
 function rejected(
   { line: number, place, command }: Pick<Item, 'line' | 'place' | 'command'>,
   { error }: Extract<ExecRow, { ok: false }>,
@@ -522,7 +540,8 @@ function rejected(
   doneUpTo: number | null,
 ): CliFailure {
   const message = `Line ${number}${place === null ? '' : `, command ${place}`}: ${error.message}`;
-  // A cluster without a majority, a full disk: there is nothing wrong with the line.
+  // Ask the user to correct the line only if it is at fault. It is not if the token lacks permission, or the cluster
+  // has no quorum or a full disk.
   const first = isAccessCode(error.code)
     ? 'With a token that allows it,'
     : error.retryable === true || error.outcome === 'unknown'

@@ -10,12 +10,15 @@ import { impliedOrigin, mapVersions, mayStartActions, noVersion, type TimerBatch
  * them.
  */
 const dueSoonMs = 600_000;
-/** Keys to try for one batch. Each earlier import that the cluster rejected has used one up. */
+/**
+ * The most idempotency keys to try for one batch. The cluster remembers a rejection under its key, so each rejected
+ * import uses up one key.
+ */
 const keysMax = 100;
 
 const nothingSent: ExecRow = { ok: true, position: 0, op: 0, timestamp: 0, isReplay: true };
 
-/** A batch with the row versions of this cluster. */
+/** A batch of timers whose conditions on row versions have been translated to the versions in the target cluster. */
 interface Prepared extends TimerBatch {
   readonly fingerprint?: string;
 }
@@ -30,7 +33,7 @@ const hasEnded = ({ at, failed }: Part): boolean => isRecord(failed) && failed['
 export interface TimerImportOptions {
   readonly signal: AbortSignal;
   readonly reporter: Reporter;
-  /** Holds the work of each tenant that gets timers or actions. */
+  /** Whether to pause the timers and actions of each tenant that receives any, until an operator releases them. */
   readonly hold: boolean;
 }
 
@@ -46,7 +49,7 @@ export class TimerImport {
   private readonly spool = new Spool();
   /** The batches that are due soon, with their places in the spool. */
   private readonly due: { readonly line: number; readonly from: number; readonly to: number }[] = [];
-  /** By tenant, how many of those hold timers. */
+  /** For each tenant, the number of batches in `due` that contain timers instead of actions. */
   private readonly dueBatches = new Map<number, number>();
   private hasFunctions = false;
   private readonly reporter: Reporter;
@@ -157,8 +160,8 @@ export class TimerImport {
   }
 
   /**
-   * Sends a batch of timers between two HoldWork commands. The first keeps the batch from running. The second marks it
-   * as work from before the hold, which `work cancel` covers.
+   * Sends a batch of timers. With --hold, it sends a HoldWork command before and after. The first keeps the timers from
+   * running. The second makes them count as older than the hold, so that `kimberlite work cancel` covers them.
    */
   private async sendHeld(batch: Prepared): Promise<ExecRow> {
     if (!this.holds) return this.sendWithKeys(batch);
@@ -172,8 +175,8 @@ export class TimerImport {
   }
 
   /**
-   * Sends a batch without ended timers and without the timers' past, which a cluster before protocol version 6 cannot
-   * store.
+   * Sends a batch in the form that a cluster before protocol version 6 accepts: without timers that have failed for
+   * good, and without the fields `origin`, `scheduledAt` and `failed`.
    */
   private async sendWithoutPast(batch: Prepared): Promise<ExecRow> {
     const commands = batch.commands
@@ -190,8 +193,9 @@ export class TimerImport {
   }
 
   /**
-   * Sends a batch, adding `impliedOrigin` to the timers that need an origin. It sends the batch unchanged if the
-   * cluster is too old for origins, or an earlier release has already used the batch's key.
+   * Sends a batch, giving a default `origin` to each timer that may start actions and has none. The ids of those
+   * actions derive from the origin. It sends the batch unchanged if the cluster is too old for origins, or an earlier
+   * release has already used the batch's key.
    */
   private async sendWithOrigins(batch: Prepared): Promise<ExecRow> {
     const lacksOrigin = (part: Part): boolean => !('origin' in part || 'scheduledAt' in part) && mayStartActions(part);

@@ -3,8 +3,9 @@ import type { Database, Derived } from '@kimberlite/client';
 import { type ExecRow, executeOne } from '@kimberlite/tooling';
 
 // Release 0.3.0 told apart some texts that `ignoreCase` now counts as equal, such as "µm" and "μm". An upgraded cluster
-// keeps such rows under its unique index, and an export does not show the index's age. So an index that finds
-// duplicates is tried with that release's folding, which gives it the state that an upgrade would.
+// keeps such rows under its unique index, and an export does not show the index's age. So if creating such an index
+// finds duplicates, the import tries again with `partialFolding`, the case folding of 0.3.0. The index then has the
+// same state as after an upgrade.
 
 interface Options {
   readonly signal: AbortSignal;
@@ -16,7 +17,10 @@ const isUniqueIgnoringCase = (index: unknown): index is Readonly<Record<string, 
 export const partialFoldingNote = (index: string): string =>
   `Index "${index}" keeps rows that differ only in case, which release 0.3.0 told apart. It rejects new duplicates.`;
 
-/** Repeats a CreateIndex that has found duplicates at once. Returns null if the rejection stands. */
+/**
+ * If a unique `ignoreCase` index was rejected for duplicates, submits its CreateIndex again with the case folding of
+ * release 0.3.0. Returns null if the first rejection stands.
+ */
 export async function createWithPartialFolding(
   client: Database,
   command: unknown,

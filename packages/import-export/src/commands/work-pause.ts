@@ -19,9 +19,15 @@ async function setHold({ client, options }: Connection, tenantId: number, held: 
     throw new CliFailure(row.error, 'Continue with --resume, or check for held tenants with `kimberlite work list`.');
 }
 
-/** The holds that an import has placed for itself. It leaves those of an operator alone. */
+/**
+ * Pauses tenants' timers and actions while an import sets timers, and releases them afterwards. It never releases a
+ * hold that an operator has placed.
+ */
 export class WorkPause {
-  /** The progress file lists them, so that a resumed import releases the holds of one that was killed. */
+  /**
+   * The tenants that the import has paused. The progress file lists them, so that a resumed import can release them if
+   * this one is killed.
+   */
   readonly tenants: Set<number>;
   private readonly reporter: Reporter;
   private readonly saveProgress: () => void;
@@ -59,7 +65,10 @@ export class WorkPause {
     }
   }
 
-  /** Without --resume, the hold of a killed import looks like an operator's. */
+  /**
+   * Warns that a tenant's work was already held and stays so. Without --resume, a hold left by a killed import cannot
+   * be told from an operator's.
+   */
   private warnOfHold(tenantId: number): void {
     this.reporter.note(
       `Warning: the timers and actions of tenant ${tenantId} stay held, as an operator or a killed import has left them. To run them, use \`kimberlite work release --tenant ${tenantId}\`.`,

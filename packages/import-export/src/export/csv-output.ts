@@ -11,7 +11,10 @@ type Row = Readonly<Record<string, unknown>>;
 /** Makes Excel read a CSV file as UTF-8. */
 export const byteOrderMark = '\ufeff';
 
-/** Without quotes, an import would split or trim this text, or take it for null, a number or a truth value. */
+/**
+ * Whether a text value must be quoted, because an import would otherwise split or trim it, or take it for null, a
+ * number, a boolean or the label of a totals row.
+ */
 const needsQuotes = (text: string): boolean =>
   /[",;|\t\r\n]|^\s|\s$|^(|true|false)$/i.test(text) ||
   plainNumber(text, '.') !== null ||
@@ -27,11 +30,11 @@ function cell(value: unknown, type: ColumnType | undefined): string {
   if (value === null || value === undefined) return '';
   if (type === 'json' || typeof value === 'object') return textCell(stringifyExact(value));
   if (type === 'timestamp') return protectText(timestampText(value as number | string));
-  // A decimal is a number to a spreadsheet, so its sign needs no protection.
+  // Write a decimal unescaped. A spreadsheet reads it as a number, so its leading minus cannot start a formula.
   if (type === 'decimal' && /^-?[\d.]+$/.test(String(value))) return String(value);
   if (typeof value === 'string' && type !== 'int') return textCell(value);
   const text = String(value);
-  // The point keeps the column a float when the file is imported with --create.
+  // Write a whole float as `1.0`, so that `import --create` infers a float column instead of an int.
   return type === 'float' && /^-?\d+$/.test(text) ? `${text}.0` : text;
 }
 

@@ -5,8 +5,8 @@ type Row = Readonly<Record<string, unknown>>;
 const pageActions = 1_000;
 
 /**
- * The action as a part of a transaction. It keeps its id, so that a provider recognises an attempt that both clusters
- * make.
+ * Converts a row of `$actions` to a StartAction command. The action keeps its `runId`, so that an external service can
+ * detect the duplicate if both the old and the new cluster run it.
  */
 function startOf({ runId, action, input, caller, state, attempts, failures, backoffMs, dueAt, lastError }: Row): Row {
   const rest =

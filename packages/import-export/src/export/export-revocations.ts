@@ -40,8 +40,9 @@ async function* pagesOf(
 }
 
 /**
- * The commands that keep revoked tokens revoked, and the ids of discarded tables issued. They come from the newest
- * state instead of the export's snapshot, because a later revocation must hold too.
+ * The CarryOver commands, which keep revoked tokens revoked, and keep the generated ids of discarded tables from being
+ * issued again. They come from the newest state instead of the export's snapshot, because a later revocation must hold
+ * too.
  */
 async function* allCommands(
   reader: Reader,
@@ -70,8 +71,8 @@ async function* allCommands(
   if (grant !== null && (grant.role !== 'admin' || grant.tenantId !== 'all')) return reporter.note(needsAdmin);
   for await (const page of pagesOf(reader, 0, '$revocations', ['kind', 'value', 'revokedAt', 'expiresAt'])) {
     for (const tenantId of isCluster ? [0] : tenantIds) {
-      // Restrict the revocations to the tenant, as a move does, because one tenant's file must not name other tenants'
-      // users.
+      // When exporting selected tenants, keep only the revocations that apply to each, because one tenant's file must
+      // not name other tenants' users.
       const revocations = (page as CarryOver['revocations'])
         .map((cells) => (isCluster ? cells : revocationForTenant(cells, tenantId, true)))
         .filter((cells) => cells !== undefined);
@@ -80,7 +81,10 @@ async function* allCommands(
   }
 }
 
-/** Whether protocol version 6 is in force, which adds this column. A cluster without tenants counts as upgraded. */
+/**
+ * Whether protocol version 6 is in force, tested by selecting `failedDueAt`, a column that it adds to `$timers`. A
+ * cluster without tenants counts as upgraded.
+ */
 async function isUpgraded(reader: Reader, tenantId: number | undefined): Promise<boolean> {
   try {
     if (tenantId !== undefined) await ask(reader, { tenantId, table: '$timers', select: ['failedDueAt'], limit: 1 });

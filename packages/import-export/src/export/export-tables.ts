@@ -29,7 +29,7 @@ type Row = Readonly<Record<string, unknown>>;
 
 /** Rows per query. */
 const pageRows = 1_000;
-/** Bytes of held commands that are copied at once. */
+/** The chunk size for copying deferred commands from the temporary spool file to the output. */
 const copiedBytes = 262_144;
 
 export interface ExportFlags {
@@ -227,7 +227,8 @@ function expiryCommands(rows: readonly Row[], { tenantId, table, create }: Expor
     .filter((row) => row['$expiresAt'] !== null)
     .map((row) => {
       const key = Object.fromEntries(primaryKey.map((name) => [name, row[name]]));
-      // An Update must set a column, and the key's own values change nothing.
+      // Only the expiry is to change, but an Update must set some column. So set the key columns to the values that
+      // they already have.
       return { type: 'Update', tenantId, table, key, set: key, expiresAt: row['$expiresAt'] };
     });
 }
@@ -240,7 +241,10 @@ async function copySpool(sink: Sink, from: number, to: number): Promise<void> {
   }
 }
 
-/** Writes a page, and after a tenant's last page all that was held for it. */
+/**
+ * Writes a page of rows. After a tenant's last page, it also writes the commands that were deferred until all of the
+ * tenant's rows are in the file.
+ */
 async function writePage(
   rows: readonly Row[],
   { source, isLast }: { readonly source: ExportedTable; readonly isLast: boolean },

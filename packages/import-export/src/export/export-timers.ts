@@ -19,15 +19,17 @@ type Row = Readonly<Record<string, unknown>>;
 const pageTimers = 10_000;
 /** Characters of JSON after which a batch ends. With one more timer of any size, it still fits a request. */
 const batchLengthMax = 131_072;
-/** Snapshots to try. A failover loses one. */
+/**
+ * The most attempts at reading the timers from a snapshot. A failover discards the snapshot, and so costs one attempt.
+ */
 const attemptsMax = 3;
 /** Nodes show these columns from protocol version 6. */
 const laterColumns = ['failedDueAt', 'failedTransaction', 'lastErrorPart', 'origin', 'scheduledAt'];
-/** Timers that a warning names. */
+/** The most timers that a warning lists by name. */
 const namedMax = 5;
 
 export interface TimerOptions {
-  /** `count` only reports how many timers the export leaves out. */
+  /** Whether to export the timers. With `count`, they are left out and only their number is reported. */
   readonly extent: 'all' | 'count' | 'none';
   readonly snapshot: boolean | undefined;
 }
@@ -36,7 +38,10 @@ export interface ExportedTimers {
   /** The position at which to read the rows. */
   readonly position: number;
   readonly timers: SpooledTimers;
-  /** The tenants whose quotas are in the spool, after the timers, which may exceed them. */
+  /**
+   * The tenants that have timers in the export. Their quotas are written after the timers, because the timers may
+   * exceed those quotas.
+   */
   readonly withTimers: ReadonlySet<number>;
   readonly notes: readonly string[];
 }
@@ -101,7 +106,10 @@ async function leaveOut(reader: Reader, schema: Schema, reason: string): Promise
 
 const workOf = (row: Row): unknown => row['transaction'] ?? row['failedTransaction'] ?? null;
 
-/** The timer as a part of a transaction. A cron schedule is in its call. */
+/**
+ * Converts a row of `$timers` to a Schedule command for a transaction. A cron job's schedule needs no field, because it
+ * is stored inside `call`.
+ */
 function scheduleOf(row: Row): Row {
   const { timer, dueAt, everyMs, failedDueAt, lastError: error, lastErrorPart: failedPart, origin, scheduledAt } = row;
   const stored = unpackStored(Buffer.from(String(workOf(row)), 'base64'));
@@ -117,7 +125,8 @@ function scheduleOf(row: Row): Row {
     type: 'Schedule',
     timer,
     at: dueAt ?? failedDueAt,
-    // With these, both clusters give the timer's actions the same ids.
+    // Keep `origin` or `scheduledAt`, so that the actions which the timer starts get the same ids in the old and the
+    // new cluster.
     ...(needsOrigin && (origin === null ? { scheduledAt } : { origin })),
     ...(hasFailed && { failed: { dueAt: failedDueAt, error, ...(failedPart !== null && { part: failedPart }) } }),
     ...(everyMs !== null && { everyMs }),
@@ -269,7 +278,10 @@ class TimerExport {
     }
   }
 
-  /** Returns the number of commands. */
+  /**
+   * Groups a tenant's timer or action commands into batches, and writes them to the spool. Returns the number of
+   * commands.
+   */
   private async writeBatches(
     tenantId: number,
     position: number,

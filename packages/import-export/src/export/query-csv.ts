@@ -14,7 +14,8 @@ async function* pagesOf(reader: Reader, query: Query, first: QueryDocument): Asy
     query['at'] === undefined && (await hasHistory(reader, Number(query['tenantId']), String(query['table'])));
   const read = (paged: Query): Promise<QueryDocument> =>
     pins ? snapshotPage(reader, paged, first.position, snapshotFix) : ask(reader, paged);
-  // A node of the first release accepts a cursor only with the same `at`, so the first page is read again.
+  // When reading from a snapshot, read the first page again with `at`. A node of the first release accepts a cursor
+  // only with the `at` of the query that produced it.
   let page = pins ? await read(query) : first;
   yield page;
   while (page.cursor !== undefined) {

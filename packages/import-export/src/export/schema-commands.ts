@@ -11,18 +11,19 @@ export interface ExportedTable {
   readonly table: string;
   readonly create: Row;
   /**
-   * The commands after the rows. Indexes and projections come there because building one once is cheaper than updating
-   * it. A tenant's references follow its last table, so that its rows can be in any order.
+   * The commands that follow the table's rows in the file. They create its indexes and projections, because building
+   * those once is cheaper than updating them for each row. For a tenant's last table they also add the tenant's
+   * references, so that the rows can be imported in any order.
    */
   readonly behind: readonly Row[];
   /**
-   * Present if an exported table refers to this one. Its expiry times then follow the references, because a row that
-   * expired before them would leave its children behind.
+   * Set if an exported table refers to this one. The rows' expiry times are then written after the commands that add
+   * the references. If a row expired during the import before its references existed, its children would be orphaned.
    */
   readonly holdsExpiries?: true;
   /**
-   * Present for a tenant's last table: the commands after those expiry times. They set the quotas, which the rows may
-   * exceed.
+   * The tenant's final commands, which set its quotas. They come last because the rows may exceed the quotas. Only a
+   * tenant's last table has this field.
    */
   readonly closing?: readonly Row[];
   /** The tables that it refers to and that the export leaves out, if any. */
@@ -113,7 +114,10 @@ export interface Schema {
   readonly position: number;
 }
 
-/** The schema without what writes change: the position and the `lastId` of generated columns. */
+/**
+ * Serializes a schema for comparison. It ignores the position and the `lastId` of generated columns, because ordinary
+ * writes change those.
+ */
 const definitionsOf = ({ tenants, tables }: Schema): string =>
   JSON.stringify({ tenants, tables }, (_, value: Row | null) =>
     value?.['generated'] === 'id' ? { ...value, lastId: 0 } : value,
@@ -135,7 +139,8 @@ export async function readStableSchema<T extends { readonly position: number }>(
   for (let i = 0; i < rereadsMax; i++) {
     const chosen = await between(before);
     const after = await readSchema(client, wanted);
-    // The later reading has the higher `lastId`, which covers every row up to the earlier position.
+    // Return the second reading. Its `lastId` counters were read after the chosen position, so they cover the id of
+    // every exported row.
     if (definitionsOf(after) === definitionsOf(before)) return { ...after, ...chosen };
     before = after;
   }
@@ -160,7 +165,8 @@ async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise
   });
   return {
     position: listed.position,
-    // A token for some tables sees only its tenant's id, which is not enough to create it.
+    // Write no CreateTenant if the tenant's name is missing. A token that is limited to certain tables sees only its
+    // tenant's id.
     tenants: tenants
       .filter((tenant) => 'name' in tenant)
       .flatMap((tenant) => [

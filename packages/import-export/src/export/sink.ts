@@ -4,7 +4,10 @@ import { progressFileOf, readProgress, removeProgress, writeProgress } from '../
 import { Spool } from '../spool.ts';
 import type { ExportedTable } from './schema-commands.ts';
 
-/** The part of a sink's spool that is yet to be written out, in bytes. The current table's share starts at `table`. */
+/**
+ * The byte range of the deferred commands in the spool, a temporary file, that have yet to be copied to the output. The
+ * current table's commands start at offset `table`.
+ */
 export interface Held {
   readonly from: number;
   readonly table: number;
@@ -14,7 +17,7 @@ export interface Held {
 export interface SpooledTimers {
   readonly bytes: number;
   readonly count: number;
-  /** The started actions among those lines. */
+  /** The number of started actions that were spooled along with the timers. */
   readonly actions?: number;
   /** Pending timers that the export could not include. */
   readonly leftOut: number;
@@ -37,7 +40,8 @@ export interface ExportProgress {
   /** Rows whose expiry time was left out, because CSV has no place for it. */
   readonly expiring?: number;
   /**
-   * Whether to continue without the snapshot if it is lost. Released scripts expect an export to finish under any load.
+   * Whether to continue without the snapshot if it is lost. Heavy writes can push it out of the retained history, and
+   * scripts written for earlier releases expect the export to finish anyway.
    */
   readonly mayLeaveSnapshot?: boolean;
   /** Positions of the first and the last page. They differ only without a snapshot. */
@@ -59,9 +63,9 @@ export interface Output {
 export interface Sink extends Output {
   /** The progress of the export that is being resumed, if any. */
   readonly progress: ExportProgress | null;
-  /** Returns the length of the file so far, in bytes. */
+  /** Appends text, and returns the length of the file so far, in bytes. */
   readonly write: (text: string) => number;
-  /** Holds commands that belong further down. */
+  /** Temporary storage for commands that are produced early but belong later in the output, such as timers. */
   readonly spool: Spool;
   /** Saves the point from which an interrupted export resumes. */
   readonly keep: (progress: ExportProgress) => void;

@@ -11,7 +11,8 @@ const failure = ({ code, message, retryable }: KernelError): CliFailure => new C
  */
 export function stateReader(answer: (query: Uint8Array) => Uint8Array): Reader {
   const query = async (asked: unknown, options?: { readonly signal?: AbortSignal | undefined }): Promise<unknown> => {
-    // Signals are handled only between iterations of the event loop.
+    // Yield to the event loop before each query. The queries are synchronous, so Ctrl-C would otherwise never be
+    // handled.
     await nextIteration();
     if (options?.signal?.aborted === true) throw fail('Aborted', 'The query was aborted.');
     const valid = validateQuery(asked);

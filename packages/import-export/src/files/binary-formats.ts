@@ -37,7 +37,10 @@ const formats: readonly Format[] = [
   [/^.{257}ustar(\0| {2}\0)/s, 'a tar archive', pipe('tar -xOf')],
 ];
 
-/** Bytes that hold the signature of every format. That of tar comes last. */
+/**
+ * How many leading bytes are needed to recognize any format in `formats`. The signature of tar lies furthest into the
+ * file.
+ */
 export const signatureBytes = 512;
 
 /** Passes the bytes of a file on, unless they start like a format that cannot be imported. */

@@ -16,7 +16,10 @@ function formOf(value: string): string | null {
 const columnAt = (rows: readonly CsvLine[], place: number): readonly string[] =>
   rows.map(({ values }) => values[place] ?? '').filter((value) => value !== '');
 
-/** A name of the header that comes again in its column, or that has the form of most values there. */
+/**
+ * Finds a value of the supposed header which suggests that the line is really a data row: it occurs again in its
+ * column, or has the form of most values there.
+ */
 function rowLikeName({ values: names }: CsvLine, rows: readonly CsvLine[]): string | undefined {
   return names.find((name, i) => {
     const column = columnAt(rows, i);
@@ -31,7 +34,8 @@ function rowLikeName({ values: names }: CsvLine, rows: readonly CsvLine[]): stri
 const isCapitalized = (value: string): boolean => /^\p{Lu}/u.test(value);
 
 /**
- * The first name, if nothing sets the header apart: it and all rows hold only words, capitalized alike in each column.
+ * Returns the header's first name if the header cannot be told from a data row: the header and all rows hold only
+ * words, capitalized alike in each column.
  */
 function indistinctName({ values: names }: CsvLine, rows: readonly CsvLine[]): string | undefined {
   const isWord = (value: string): boolean => /^\p{L}{2}/u.test(value) && formOf(value) === null;

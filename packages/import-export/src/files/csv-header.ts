@@ -7,32 +7,36 @@ export const filled = ({ values }: CsvLine): number => values.filter((value) => 
 /** Whether a value is a number or a numeric date. */
 export const looksLikeData = (value: string): boolean => /^[-+−(]?[.,]?\d[\d\s.,:/TZ+)-]*$/.test(value);
 
-/** A detail such as `Exported:,today`, or the start of a code fence. */
+/** Whether a line is metadata such as `Exported:,today`, or starts a Markdown code fence. */
 const isLabel = ({ values: [first = '', second = ''] }: CsvLine): boolean =>
   first.startsWith('```') || (first.endsWith(':') && !second.endsWith(':'));
 
-/** Years are common column names. */
+/** Whether a value is a year. Unlike other numbers, years are common as column names. */
 export const isYear = (value: string): boolean => /^(19|20)\d\d$/.test(value);
 
 const isData = (value: string): boolean => looksLikeData(value) && !isYear(value);
 
-/** The first value that is no column name. */
+/** The line's first value that looks like data instead of a column name, if any. */
 export const dataIn = ({ values }: CsvLine): string | undefined => values.find(isData);
 
 const isEnclosedData = (value = ''): boolean => /^'.*'$/.test(value) && isData(value.slice(1, -1));
 
 /**
- * The first value in apostrophes, such as `'40-49'`, that has others like it below. Without those it may name a column.
+ * The line's first number or date in apostrophes, such as `'40-49'`, whose column has more such values below. If the
+ * column has none, the value may be the column's name.
  */
 export const enclosedDataIn = ({ line, values }: CsvLine, lines: readonly CsvLine[]): string | undefined =>
   values.find(
     (value, i) => isEnclosedData(value) && lines.some((row) => row.line > line && isEnclosedData(row.values[i])),
   );
 
-/** Ignores case, spaces and punctuation. */
+/** Normalizes a name for comparison: in lower case, and without spaces or punctuation. */
 const folded = (name: string): string => name.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');
 
-/** Among lines that hold only text, words are all that tells a header from a title or a row. */
+/**
+ * Common column names in English and German. If a file holds only text, such names are the only way to tell its header
+ * from a title or a data row.
+ */
 const commonNames = `id key code name firstname lastname fullname surname username user title description type category
   status value note notes comment email phone address street city state region country zip postcode company department
   role customer product item sku price amount quantity qty date time age url
@@ -47,7 +51,10 @@ export function hasKnownNames(line: CsvLine, columns: readonly string[]): boolea
   return line.values.filter((value) => names.has(folded(value))).length * 2 >= filled(line);
 }
 
-/** Values of a title that is as wide as the table. A longer line above an empty one is taken for the header. */
+/**
+ * A line that fills every column and is followed by an empty line may be a title, if it has at most this many values.
+ * For a wider line, an empty line below it is no evidence of a title.
+ */
 const titleValuesMax = 3;
 
 const isLowerCaseName = (value: string): boolean => /^[a-z][a-z\d_]*$/.test(value);
@@ -86,7 +93,7 @@ class HeaderSearch {
     return this.isComplete(first) ? this.afterFullTitle(first) : this.afterPartialLine(first);
   }
 
-  /** A line above `first` that resembles a title or a detail, but could be the header. */
+  /** Finds a line above `first` that was skipped as a title or as metadata, but could be the header. */
   private skippedRival(first: CsvLine): CsvLine | undefined {
     const above = this.lines.filter(({ line }) => line < first.line);
     const isOnlyLabel = above.filter(isLabel).length === 1;
@@ -103,7 +110,8 @@ class HeaderSearch {
 
   private choose(upper: CsvLine, lower: CsvLine): CsvLine {
     const upperNames = this.namesColumns(upper);
-    // The caller reports a header that holds data.
+    // If the lower line holds data, choose the upper one if it could be a header. Otherwise return the lower one
+    // anyway, so that the caller reports a header that holds data.
     if (dataIn(lower) !== undefined) return upperNames || this.isWide(upper) ? upper : lower;
     const lowerNames = this.namesColumns(lower) || this.isAboveData(lower);
     if (upperNames && !lowerNames) return upper;
@@ -112,7 +120,10 @@ class HeaderSearch {
     throw twoHeaders(upper, lower);
   }
 
-  /** `first` fills every column, as the title of a narrow table also may. */
+  /**
+   * Chooses the header when `first` fills every column. That is usually `first` itself, but in a narrow table a title
+   * can fill every column too.
+   */
   private afterFullTitle(first: CsvLine): CsvLine {
     const next = this.below(first).find((line) => !isLabel(line) && this.isWide(line));
     if (next === undefined || this.width < 2 || this.namesColumns(first) || dataIn(next) !== undefined) return first;
@@ -125,7 +136,10 @@ class HeaderSearch {
     return first;
   }
 
-  /** `first` leaves some columns without a name, as a title or the upper of two header lines does. */
+  /**
+   * Chooses the header when `first` leaves some columns empty. `first` may then be a title, or the upper of two header
+   * lines.
+   */
   private afterPartialLine(first: CsvLine): CsvLine {
     const next = this.below(first).find((line) => this.isComplete(line));
     if (next === undefined || dataIn(next) !== undefined) return first;
@@ -140,7 +154,10 @@ class HeaderSearch {
     return this.lines.filter(({ line }) => line > upper.line);
   }
 
-  /** Tools that write an index column leave its name empty. */
+  /**
+   * Whether the line has a value in every column. The first may be empty, because tools that write an index column
+   * leave it unnamed.
+   */
   private isComplete({ values }: CsvLine): boolean {
     return values.length >= this.width && values.slice(1, this.width).every((value) => value !== '');
   }
@@ -155,7 +172,7 @@ class HeaderSearch {
 
   /**
    * Whether the line looks like a header, because it names several known columns. One known name is not enough:
-   * `Name:,Ada` is a detail, and `user` may be a value.
+   * `Name:,Ada` is a line of metadata, and `user` may be a value.
    */
   private namesColumns(line: CsvLine): boolean {
     const known = this.knownNames(line);

@@ -36,7 +36,10 @@ export interface CsvLayout extends CsvDialect {
   readonly hasEmptyText: boolean;
 }
 
-/** In order of preference: a comma is the most likely of them to be part of a value. */
+/**
+ * The delimiters to try, in order of preference. The comma is last, because it is the most likely to be part of a
+ * value.
+ */
 const delimiters = ['\t', ';', '|', ','];
 
 /** The parser of a dialect. */
@@ -70,7 +73,8 @@ interface Shape {
 function shapeOf(delimiter: string, lines: readonly CsvLine[]): Shape {
   const counts = new Map<number, number>();
   for (const line of lines) {
-    // Count lines, because a wrong delimiter makes several records of one that has a line break in a value.
+    // Weight each record by the lines that it spans. A wrong delimiter splits a record with a quoted line break into
+    // several records, and would win if records were counted.
     const covered = line.values.join('').split(/\r\n|\n|\r/).length;
     if (filled(line) > 0) counts.set(line.values.length, (counts.get(line.values.length) ?? 0) + covered);
   }
@@ -78,7 +82,10 @@ function shapeOf(delimiter: string, lines: readonly CsvLine[]): Shape {
   return { delimiter, lines, width, count };
 }
 
-/** Prefers the delimiter that splits the most records evenly. Short rows must not make a table look like one column. */
+/**
+ * Chooses the delimiter that splits the most lines into equally many values. If every delimiter leaves most lines
+ * whole, prefers one that splits the first line, because the file may be a table with many short rows.
+ */
 function bestShape(shapes: readonly Shape[]): Shape | undefined {
   const split = shapes.filter(({ width }) => width > 1).sort((a, b) => b.count - a.count || b.width - a.width);
   const splitsFirst = ({ lines }: Shape): boolean => (lines.find((line) => filled(line) > 0)?.values.length ?? 0) > 1;
@@ -115,14 +122,16 @@ export async function detectLayout(sample: string, flags: CsvFlags, columns: rea
   for (const delimiter of given === undefined ? delimiters : [given]) {
     shapes.push(shapeOf(delimiter, await sampleLines(sample, { delimiter, quotes, escapes, keepSpaces }, from)));
   }
-  // Databases separate with tabs by default. The commas of a dump with one column are text, unless all lines agree.
+  // For a database dump, accept a delimiter only if it splits all lines into equally many values, and otherwise assume
+  // tabs, the databases' default. Commas in a dump of one column thus stay part of the text.
   const isEven = ({ lines, width }: Shape): boolean =>
     width > 1 && lines.every((line) => line.values.length === width || filled(line) === 0);
   const shape = (escapes === 'none' ? bestShape(shapes) : (shapes.find(isEven) ?? shapes[0])) ?? shapeOf(',', []);
   const header = hasHeader ? checkedHeader(shape, flags, columns) : null;
   const rows = shape.lines.filter(({ line }) => line > (header?.line ?? 0));
   const hasBare = ({ values, quoted }: CsvLine): boolean => values.some((value, i) => value !== '' && !quoted?.[i]);
-  // A single column has no other values to compare with, so its unquoted header decides.
+  // Quotes mark a value as text only if the file also has unquoted values. With a single column, all rows may be quoted
+  // text, so check whether the header is unquoted instead.
   const quotesMarkText = header !== null && header.values.length === 1 ? hasBare(header) : rows.some(hasBare);
   const hasEmptyText = quotesMarkText || (header !== null && hasBare(header));
   const width = header?.values.length ?? shape.width;

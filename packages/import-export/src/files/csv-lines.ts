@@ -14,7 +14,10 @@ export interface CsvLine {
   readonly quoted: readonly boolean[] | null;
   /** The values with the spaces around the unquoted ones. Absent if there are no such spaces. */
   readonly padded?: readonly string[] | undefined;
-  /** Set for a database dump, which marks null itself and whose text is never trimmed or protected. */
+  /**
+   * The decoded values, set only for a database dump. They are used as they are: a dump has its own marker for null,
+   * and its text needs no trimming or removal of spreadsheet apostrophes.
+   */
   readonly fields?: readonly Field[];
 }
 

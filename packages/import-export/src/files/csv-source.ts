@@ -6,7 +6,7 @@ import { restoreText } from './csv-text.ts';
 import { Bare, type Field, type FileRecord, quoted, type RecordSource, type TextChange } from './field.ts';
 import { checkTotals, closingRowsMax } from './totals.ts';
 
-/** Rows that show whether a column holds numbers. */
+/** How many leading rows are examined to detect a row of units, such as `kg`, above columns of numbers. */
 const unitsSampleRows = 20;
 
 const isBlank = ({ values }: CsvLine): boolean => values.every((value) => value === '');
@@ -73,7 +73,7 @@ class LineNotes {
   private readonly layout: CsvLayout;
   private emptyRows = 0;
   private firstEmpty = 0;
-  /** Empty lines since the latest row. Those at the end of a file are no rows. */
+  /** The number of empty lines since the latest row. They count as skipped rows only if another row follows. */
   private emptyLines = 0;
   private repeatedHeader = 0;
 
@@ -131,7 +131,7 @@ export function csvSource(
       if ((group.at(-1)?.line ?? 0) >= lastLine) return;
     }
   }
-  /** Null until the file has been read to its end. */
+  /** The notes for the user about skipped or doubtful lines. Null until the file has been read to its end once. */
   let notes: readonly string[] | null = null;
   async function* read(): AsyncGenerator<readonly FileRecord[]> {
     const lineNotes = notes === null ? new LineNotes(layout) : undefined;

@@ -1,8 +1,12 @@
 import { escapeControls } from '@kimberlite/base';
 
-// How text is protected in a CSV file. All forms start with an apostrophe, which spreadsheets take to mean text.
+// Escapes CSV text so that a spreadsheet cannot run it as a formula, and its control characters cannot reach a
+// terminal. Every escaped form starts with an apostrophe, which spreadsheets take to mean text.
 
-/** Text that a spreadsheet would evaluate. Leading apostrophes count too, so that removing one is always correct. */
+/**
+ * Matches text that a spreadsheet would evaluate, which is exported with a leading apostrophe. It also matches such
+ * text after existing apostrophes: `'=1` becomes `''=1`, so that an import can always remove exactly one.
+ */
 const formula = /^'*(?:\s*[=+\-@＝＋－＠]|[\t\r\n])/;
 /** The form of text that contains control characters: an apostrophe and a JSON string. */
 const isEscaped = (text: string): boolean => /^'+"/.test(text) && text.endsWith('"') && /\\[ubfr]/.test(text);
@@ -12,8 +16,9 @@ const hasControls = (text: string): boolean => {
   return escapeControls(rest) !== rest;
 };
 
-// A spreadsheet that splits on semicolons or tabs does not see the quotes of a comma-separated file. It starts a cell
-// after each of those characters and after each line break, and may drop quotes at the start of that cell.
+// Matches a formula that starts inside a value. A spreadsheet that splits on semicolons or tabs does not see the quotes
+// of a comma-separated file. It starts a cell after each of those characters and after each line break, and may drop
+// quotes at the start of that cell.
 const innerFormula = /([;\t\n])(?='*["\p{Zs}]*[=+\-@＝＋－＠])/gu;
 const innerGuard = /([;\t\n])'(?='*["\p{Zs}]*[=+\-@＝＋－＠])/gu;
 /** A line such as `- milk` or `Ann; +49 30 1234`. It has no function call, link or open operator, so it is harmless. */
@@ -38,7 +43,8 @@ function mapLines(text: string, change: (line: string) => string): string {
 export function protectText(text: string): string {
   const safe = protectStart(text);
   const guarded = guardInner(safe);
-  // The leading apostrophe marks the value, so that an import leaves `;'+` in the text of other programs alone.
+  // If apostrophes were inserted inside the value, also add a leading one as a marker. An import removes inner
+  // apostrophes only from marked values, so `;'+` in another program's file stays unchanged.
   return guarded === safe ? safe : `'${guarded}`;
 }
 

@@ -38,7 +38,8 @@ class DumpReader {
   constructor({ escapes, delimiter, quotes }: CsvDialect, firstLine: number) {
     this.style = escapes === 'mysql' ? 'mysql' : 'postgres';
     this.delimiter = delimiter;
-    // MySQL's tab-separated default has no quotes. Its other forms are usually ENCLOSED BY them.
+    // Recognize quotes only in a MySQL dump that is not tab-separated. MySQL's default format has none, but dumps with
+    // other delimiters usually use ENCLOSED BY.
     this.quotes = quotes && escapes === 'mysql' && delimiter !== '\t';
     this.line = firstLine;
   }

@@ -23,7 +23,9 @@ function completeLength(bytes: Uint8Array): number {
   return bytes.length;
 }
 
-/** Bytes of an unfinished line that wait for the next chunk. */
+/**
+ * The longest unfinished line, in bytes, that is carried over to the next chunk. A longer one is examined in pieces.
+ */
 const heldBytesMax = 65_536;
 
 const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}/;
@@ -42,12 +44,18 @@ const isDisputed = (word: string): boolean => decodeBytes(word, rival) !== decod
 /** Lines that are searched for a word that the two encodings read differently. */
 const searchedLinesMax = 10_000;
 
-/** The first line with each kind of byte. */
+/**
+ * Clues to a file's encoding: the number of the first line with invalid UTF-8, with valid non-ASCII UTF-8, and with
+ * bytes that are unlikely in Windows-1252.
+ */
 interface Evidence {
   invalid?: number;
   utf8?: number;
   foreign?: number;
-  /** The bytes of a word that is not ASCII, preferably a disputed one. */
+  /**
+   * A non-ASCII word to show to the user. `isDisputed` means that Windows-1250 and Windows-1252 decode it differently;
+   * such a word is preferred.
+   */
   example?: { readonly line: number; readonly word: string; readonly isDisputed: boolean };
 }
 
@@ -78,7 +86,7 @@ async function gatherEvidence(input: Input): Promise<Evidence> {
   let rest = Buffer.alloc(0);
   for await (const chunk of input.chunks()) {
     const bytes = Buffer.concat([rest, chunk]);
-    // Whole lines, so that no word is cut.
+    // Examine only up to the last line break where possible, so that no word is split between chunks.
     const length =
       bytes.length - bytes.lastIndexOf('\n') > heldBytesMax ? completeLength(bytes) : bytes.lastIndexOf('\n') + 1;
     examine(bytes.subarray(0, length));

@@ -75,7 +75,7 @@ export function observed(source: RecordSource, onGroup: () => void): RecordSourc
 export const trimmedText = (field: Field): string | null =>
   field instanceof Bare ? field.text : typeof field === 'string' ? field.trim() : null;
 
-/** The field as a column other than text sees it. */
+/** Replaces a `Numeral` by its numeric value. Only a text column needs the original spelling, such as `1.10`. */
 export const withoutSpelling = (field: Field): Field => (field instanceof Numeral ? field.value : field);
 
 /** Whether a field that is not missing is a JSON object or array. */

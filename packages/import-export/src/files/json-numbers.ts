@@ -4,14 +4,17 @@ import { Numeral } from './field.ts';
 
 // JSON.parse keeps neither long integers nor the spelling of numbers. These functions find them in valid JSON text.
 
-/** Strings, brackets and numbers. Matching strings keeps their content from being taken for the others. */
+/**
+ * Matches JSON strings, brackets and numbers. Strings are matched whole, so that brackets and digits inside them are
+ * skipped.
+ */
 const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\]]|-?\d[\d.eE+-]*/g;
 
 export const isJsonNumber = (text: string): boolean => /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?$/.test(text);
 
 export const isLongInteger = (token: string): boolean => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
 
-/** Whether a JSON number is no float's value. */
+/** Whether the token is a number that would lose precision as a 64-bit float. */
 export const isInexact = (token: string): boolean => !token.startsWith('"') && /\d/.test(token) && !fitsDouble(token);
 
 /** Whether a json column cannot store this JSON number as the same number. */
@@ -37,7 +40,8 @@ export function unstorableIn(value: unknown): readonly string[] {
  * `rounds` is true. Throws as `JSON.parse` does.
  */
 export function parseExact(json: string, rounds: boolean): unknown {
-  // Parse the text as it is first: quotes could make invalid text valid.
+  // Parse the original text first, to validate it. Putting quotes around long numbers, as is done below, could make
+  // invalid JSON valid.
   const value: unknown = JSON.parse(json);
   if (!mayBeUnstorable.test(json)) return value;
   const exact = json.replace(tokens, (token) =>
@@ -53,7 +57,10 @@ export function stringifyExact(value: unknown): string {
   return json.replace(tokens, (token) => (isLongInteger(token) ? Number(token).toExponential() : token));
 }
 
-/** Matches every member that `String` would spell differently: by exponent, last zero, length or leading zeros. */
+/**
+ * A quick test for an object member whose number `String` might spell differently, such as `1e3`, `1.10`, `-0`,
+ * `0.0000001` or a very long number.
+ */
 const mayBeRespelled = /:\s*(?:-0[\s,}]|-?(?:[\d.]+[eE]|\d+\.\d*0[\s,}]|[\d.]{16}|0\.0{6}))/;
 
 /**

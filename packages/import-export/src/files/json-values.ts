@@ -9,8 +9,8 @@ export interface JsonItem {
   /** The line on which it starts. */
   readonly line: number;
   /**
-   * A number directly inside it is a `Numeral` if its spelling would otherwise be lost, and a deeper one if its value
-   * would.
+   * The parsed value. A number that is a direct member becomes a `Numeral` if parsing would change its spelling, as
+   * with `1.10`. A more deeply nested number does so only if parsing would change its value.
    */
   readonly value: unknown;
 }
@@ -36,12 +36,17 @@ class ExactTokenizer extends Tokenizer {
   }
 }
 
-/** Levels of nesting. Above what a row can hold, and low enough for recursive code. */
+/**
+ * The deepest nesting that the reader accepts. It is more than a row can hold, and little enough for recursive code.
+ */
 const depthMax = 128;
 
 /** Lines with their ends, and the unfinished line after them. */
 const pieces = /[^\r\n]+(?:\r\n|\n|\r)?|\r\n|\n|\r/g;
-/** Characters of a line for the built-in parser. Short enough that its nesting cannot overflow the stack later. */
+/**
+ * The longest line, in characters, that is parsed with `JSON.parse`. That path does not check the depth, so the line
+ * must be too short for its nesting to overflow the stack later.
+ */
 const fastLineMax = 4_096;
 const syntaxFix =
   'JSON has no comments, code fences, single quotes, NaN or Infinity, and no comma before a closing brace.';

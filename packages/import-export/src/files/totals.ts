@@ -11,18 +11,24 @@ const anyWord = new RegExp(`(^|[\\s(])${words}($|[\\s:)])`, 'i');
 /** Rows at the end of a file among which a row of totals is sought. Balances and remarks may follow it. */
 export const closingRowsMax = 5;
 
-/** Whether a value may label a row of totals, as `Total` and `Transactions Total` do. So does `Total Recall`. */
+/**
+ * Whether a value may label a row of totals, such as `Total` or `Transactions Total`. A match is only a hint, because
+ * data such as `Total Recall` matches too.
+ */
 export const isTotalsLabel = (value: string): boolean => anyWord.test(value);
 
-/** Smaller whole numbers often add up by chance, as the ids 1, 2 and 3 do. */
+/**
+ * The smallest whole-number sum that counts as evidence of a totals row. Smaller numbers often add up by chance, as the
+ * ids 1, 2 and 3 do.
+ */
 const wholeSumMin = 100;
 
-/** What the rows above a closing row hold in one column. */
+/** Statistics of one column over the rows above a suspected row of totals. */
 interface Above {
   filled: number;
   data: number;
   nonZero: number;
-  /** With a decimal point, and with a decimal comma. */
+  /** Two sums of the column: one reading a point as the decimal mark, and one reading a comma. */
   readonly sums: number[];
 }
 
@@ -57,8 +63,8 @@ async function standsOut(row: CsvLine, place: number, read: Rows): Promise<boole
 }
 
 /**
- * Fails if one of a file's `last` rows holds totals. Returns a note for each that only may. `read` yields all rows
- * again, and is called only if a row has such a label.
+ * Throws if one of a file's `last` rows clearly holds totals, and returns a note for each doubtful row. `read` yields
+ * all rows again, and is called only if a row has a label such as `Total`.
  */
 export async function checkTotals(
   last: readonly CsvLine[],

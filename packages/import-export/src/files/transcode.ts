@@ -12,8 +12,9 @@ export function wideEncodingOf(head: Uint8Array): string | null {
 }
 
 /**
- * Returns a check for each piece of decoded text, in order. A decoder gives U+FFFD for bytes that its encoding lacks.
- * In a Unicode encoding, that character may be the file's own.
+ * Returns a function that throws if a piece of decoded text contains U+FFFD, which a decoder substitutes for invalid
+ * bytes. Pass the pieces in order, so that it can count lines. Unicode encodings are not checked, because the file
+ * itself may contain U+FFFD.
  */
 export function decodingCheck(encoding: string): (text: string) => string {
   if (/^(utf|ucs|cesu|unicode|gb.?18030)/i.test(encoding)) return (text) => text;

@@ -6,7 +6,9 @@
  */
 export function* parentsFirst(count: number, parentsOf: (item: number) => readonly number[]): Generator<number[]> {
   const [unseen, grouped] = [0, 0xffff_ffff];
-  /** The number of each item's visit, and the earliest visit that it reaches. */
+  /**
+   * Tarjan's index and low-link of each item: when it was visited, and the earliest visit that is reachable from it.
+   */
   const visits = new Uint32Array(count);
   const earliest = new Uint32Array(count);
   const ungrouped: number[] = [];

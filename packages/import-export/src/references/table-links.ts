@@ -10,11 +10,11 @@ export const referencesOf = (table: Row): Readonly<Record<string, Reference>> =>
 /** A reference, and whether a row can do without it. */
 export interface Link extends Pick<Reference, 'columns' | 'table'> {
   readonly name: string;
-  /** One of its columns that may be null, which suspends the reference. Undefined if it has none. */
+  /** The name of a nullable column of the reference, if it has one. A row with null in that column needs no parent. */
   readonly nullable: string | undefined;
 }
 
-/** What relates the rows of a table to others. */
+/** A table's primary key, references and defaults, from which the keys of a row and of its parents are computed. */
 export interface TableLinks {
   readonly primaryKey: readonly string[];
   readonly links: readonly Link[];

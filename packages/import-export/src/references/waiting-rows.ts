@@ -7,8 +7,8 @@ import { Spool } from '../spool.ts';
 import { parentsFirst } from './parents-first.ts';
 import type { Link, TableLinks } from './table-links.ts';
 
-// The cluster rejects a row whose parent comes later in the file. Such rows wait here until the rest of the file is
-// stored. Their values stay on disk, and only their keys are in memory.
+// The cluster rejects a row if its parent, the row that it refers to, comes later in the file. Such rows wait here
+// until the rest of the file is stored. Their values stay on disk, and only their keys are in memory.
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -29,7 +29,10 @@ interface Entry {
 
 /** Rows that may wait at once. Ordering them takes about 420 bytes of memory for each. */
 const waitingRowsMax = 2_000_000;
-/** Bytes of JSON in one transaction, and in the commands in flight. The margin covers values that grow when packed. */
+/**
+ * The most bytes of JSON in one transaction, and in all commands in flight. It is half of the request limit, because
+ * some values are larger in the binary encoding than in JSON.
+ */
 const sentBytesMax = requestBodyBytesMax / 2;
 
 /** Rows that are written by one command. */
@@ -100,7 +103,7 @@ export class WaitingRows {
   }
 
   /**
-   * Writes all rows, parents first. `onRejected` throws to stop, and `onProgress` may.
+   * Writes all rows, parents first. Either callback can stop the writing by throwing.
    * @param onProgress Called with the number of rows that are left, before each batch.
    */
   async write(onRejected: OnRejected, onProgress: (rowsLeft: number) => void): Promise<void> {
@@ -140,7 +143,10 @@ export class WaitingRows {
     return JSON.stringify([tenantId, link?.table ?? table, ...values.map(String)]);
   }
 
-  /** Groups rows by the references that `follows` selects. */
+  /**
+   * Yields the rows with parents before children, considering only the references that `follows` accepts. Rows that
+   * refer to each other in a cycle form one group.
+   */
   private *groups(entries: readonly Entry[], follows: (link: Link) => boolean): Generator<readonly Entry[]> {
     const places = new Map<Entry | undefined, number>(entries.map((entry, place) => [entry, place]));
     const parentsOf = (place: number): readonly number[] => {
@@ -158,7 +164,10 @@ export class WaitingRows {
     }
   }
 
-  /** A cycle that no transaction can hold is written twice: first without its optional references. */
+  /**
+   * The steps for a cycle of rows that is too large for one transaction. The rows are written twice: first with their
+   * nullable references set to null, which breaks the cycle, and then in full.
+   */
   private *stepsOfLongCycle(cycle: readonly Entry[]): Generator<Step> {
     const groups = [...this.groups(cycle, ({ nullable }) => nullable === undefined)];
     const tooLong = groups.find((group) => !fitsOneCommand(group));

@@ -12,7 +12,10 @@ import type { FileNotation } from './notation.ts';
 import { NumberForms } from './number-forms.ts';
 import { cite, type Doubt, type Sample, Tally } from './value-failure.ts';
 
-/** Mismatches after which a candidate is no longer tried. Enough to tell a stray word from a text column. */
+/**
+ * A candidate type for a column is dropped after this many values that do not fit it. That is enough to tell a stray
+ * word among numbers from a text column.
+ */
 const mismatchesMax = 20;
 
 const otherType = new Problem('has another type', '');
@@ -24,7 +27,10 @@ export class Candidate {
   readonly reading: Reading;
   accepted = 0;
   mismatches = 0;
-  /** The first value that does not fit, and the first that fits once a flag is given. */
+  /**
+   * `mismatch` is the first value that does not fit. `unsettled` is the first that would fit with a further flag, such
+   * as --timezone.
+   */
   mismatch: Objection | null = null;
   unsettled: Objection | null = null;
   /** The first number that an int column cannot hold. */
@@ -45,7 +51,10 @@ export class Candidate {
   /** The first midnight without a zone, which is read as a date, and the first date such as `2024.01.31`. */
   private midnight: Sample | null = null;
   private dotted: Sample | null = null;
-  /** The first date such as `01.02.2024`, whose day is assumed to be first, and whether another date shows that. */
+  /**
+   * The first date such as `01.02.2024`, which is assumed to start with the day. `provesDayFirst` is set if a date such
+   * as `24.12.2024` confirms that order.
+   */
   private dayFirst: Sample | null = null;
   private provesDayFirst = false;
   private readonly isGuess: boolean;
@@ -137,8 +146,8 @@ export class Candidate {
   }
 
   /**
-   * A number that a float would round, if a decimal holds all of them. Whole numbers alone prove nothing: beyond 64
-   * bits they are usually identifiers.
+   * A value which shows that the column should be a decimal: a float would round it, and a decimal can hold all the
+   * column's numbers. Null for a column of whole numbers, because those beyond 64 bits are usually identifiers.
    */
   proofOfDecimal(): Sample | null {
     return this.reading.type === 'float' && this.hasPoint && this.beyondDecimal === null && !this.isWhole()
@@ -161,7 +170,10 @@ export class Candidate {
     return reading.type === 'float' ? this.numberForms.doubt(header, file, flags.decimal !== undefined) : null;
   }
 
-  /** What a column of `type` changes about the values. An int or decimal column holds every digit. */
+  /**
+   * Notes for the user on how a column of `type` would change the values, for example by rounding. An int or decimal
+   * column keeps every digit.
+   */
   notes(header: string, type: ColumnType): readonly string[] {
     const { rounded, midnight, negativeZero, longFloat, dayFirst, reading, flags } = this;
     const limit = type === 'float' ? 'the precision of a float' : 'the precision of a timestamp';

@@ -21,7 +21,10 @@ function ancestorsOf(name: string, tables: ReadonlyMap<unknown, Row>): ReadonlyS
 const cycleOf = (table: string, tables: ReadonlyMap<unknown, Row>): readonly string[] =>
   [...ancestorsOf(table, tables)].filter((other) => other !== table && ancestorsOf(other, tables).has(table));
 
-/** Maps each table that `table` both needs and is needed by to the advice for a missing parent in it. */
+/**
+ * The advice to show if a row's parent is missing, by the parent's table. It covers only tables that are on a cycle of
+ * references with the imported table.
+ */
 export type CycleAdvice = ReadonlyMap<unknown, string>;
 
 function cycleAdvice(table: string, tables: ReadonlyMap<unknown, Row>, filled: ReadonlySet<unknown>): CycleAdvice {

@@ -1,13 +1,19 @@
 import type { Field } from '../files/field.ts';
 import type { Sample } from './value-failure.ts';
 
-/** Distinct values remembered for each column. Bounds the memory of a survey of a wide file. */
+/**
+ * The most distinct values that are remembered per column. This bounds the memory needed to check a file with many
+ * columns.
+ */
 const rememberedMax = 4_096;
 
 /** Characters of the longest value that is remembered. */
 const valueLengthMax = 64;
 
-/** Finds two fields that a type would store as the same value although the file has them in different forms. */
+/**
+ * Finds two fields that the file writes differently, but that would be stored as the same value, such as `1.1` and
+ * `1.10` in a float column.
+ */
 export class Collisions {
   private readonly seen = new Map<string, Sample & { readonly form: string | number }>();
   private readonly formOfGroup = new Map<string | number, Sample & { readonly form: string | number }>();
@@ -16,7 +22,11 @@ export class Collisions {
   /** For each group, its first two fields with different forms. Without any, there is no collision. */
   private readonly mixed = new Map<string | number, readonly [Sample, Sample]>();
 
-  /** Equal values must have the same `group`, and a column must have few groups. */
+  /**
+   * Records a field. `value` is what would be stored, and `form` is how it was written, such as its number of decimal
+   * places. `group` is a coarse class of values, used when there are too many to remember. Equal values must have the
+   * same group, and a column must have few groups.
+   */
   observe(value: string, group: string | number, form: string | number, field: Field, line: number): void {
     if (this.found !== null) return;
     const usual = this.formOfGroup.get(group);

@@ -5,7 +5,10 @@ import { quoted } from '../files/field.ts';
 /** Whether the cluster accepts this name for a table or column. */
 export const isName = (name: string): boolean => validate({ type: 'DropTable', tenantId: 1, table: name }).ok;
 
-/** Letters that Unicode does not decompose, and those that German spells with an e. */
+/**
+ * ASCII spellings for column names, where removing an accent is not enough: letters that Unicode does not decompose,
+ * German umlauts, and `%`.
+ */
 const spellings: Readonly<Record<string, string>> = {
   ...{ ä: 'ae', ö: 'oe', ü: 'ue', Ä: 'Ae', Ö: 'Oe', Ü: 'Ue', ß: 'ss', æ: 'ae', Æ: 'Ae', œ: 'oe', Œ: 'Oe' },
   ...{ ø: 'o', Ø: 'O', ł: 'l', Ł: 'L', đ: 'd', Đ: 'D', ð: 'd', þ: 'th', ı: 'i', '%': '_percent' },
@@ -36,7 +39,10 @@ const folded = (name: string): string =>
 export const refersTo = (name: string, header: string, place: number): boolean =>
   folded(name) === folded(columnNameOf(header, place)) || (folded(name) !== '' && folded(name) === folded(header));
 
-/** Whether a flag's value names the header at `place`. An exact spelling names no other header. */
+/**
+ * Whether a flag's value names the header at `place`. If the value equals some header exactly, it names only that one.
+ * Otherwise case, accents and punctuation are ignored.
+ */
 export function selects(given: string, headers: readonly string[], place: number): boolean {
   const header = headers[place] ?? '';
   return headers.includes(given) ? given === header : refersTo(given, header, place);

@@ -18,7 +18,10 @@ import { cite, type Doubt, type Sample, valueFailure } from './value-failure.ts'
 
 type Origin = Pick<Reading, 'isCsv' | 'isTypeGiven'>;
 
-/** The candidates of one type: two if a decimal mark or a date order is open. */
+/**
+ * The candidate ways to read a column as one type. There are two while the decimal mark (`.` or `,`) or the order of
+ * day and month is unknown.
+ */
 class Family {
   readonly type: ColumnType;
   readonly candidates: readonly Candidate[];
@@ -77,7 +80,7 @@ export class ColumnSurvey {
   readonly header: string;
   /** Values that are not missing. */
   count = 0;
-  /** Whether the values are ascending integers, which proves that they are unique. */
+  /** Whether the values are strictly ascending integers, which proves that they are unique. */
   isAscending = true;
   private first: Sample | null = null;
   private readonly nullWords = new NullWords();
@@ -85,20 +88,26 @@ export class ColumnSurvey {
   private readonly jsonTypes = new Collisions();
   /** The candidate that `resolve` chose, and the type that it gave. */
   private resolved: { readonly candidate: Candidate; readonly type: ColumnType } | null = null;
-  /** The type of a new column whose values fit another type that would change them, and the reason. */
+  /**
+   * Set if a new column's values fit a type that would change them, as a float would change the version `1.10`. It
+   * holds the type to use instead, and the reason.
+   */
   private safer: (Doubt & { readonly family: Family }) | null = null;
   private readonly isCsv: boolean;
   private hasNested = false;
   /** Whether a uuid column would return every value exactly as a text column does. */
   private isUuid = true;
-  /** Whether the file states the type of a value, as Extended JSON does. No hint is needed then. */
+  /**
+   * Whether a value came in a MongoDB wrapper such as `{"$date":…}`. The file then states the type, so the notes
+   * suggest no other.
+   */
   private isWrapped = false;
   private last = -1;
-  /** The note to print if another column settled the notation. */
+  /** The note to print if this column's decimal mark or date order was inferred from another column. */
   private borrowed: string | null = null;
   private readonly declared: ColumnType | null;
   private readonly families: readonly Family[];
-  /** The family that takes the most values: the declared one, or text. */
+  /** The candidates of the type to use if no narrower one fits: the declared type, or text. */
   private readonly fallback: Family;
   private readonly flags: ValueFlags;
   private readonly timeHint: TimeHint;
@@ -137,7 +146,7 @@ export class ColumnSurvey {
     for (const family of this.families) {
       if (isNull && hasNullWords(family.type)) continue;
       if (family.type !== 'json') family.observe(field, line);
-      // Plain scalars from a JSON file need no check against json: the text family finds the same problems.
+      // In a JSON file, skip trying plain scalars as json. Trying them as text already finds the same problems.
       else if (!isJsonGuess || this.hasNested || typeof written === 'object' || typeof written === 'bigint') {
         family.observe(written, line);
       }
@@ -146,7 +155,10 @@ export class ColumnSurvey {
     if (this.fallback.candidates.every(({ mismatch }) => mismatch !== null) && !this.hasNested) this.chosen();
   }
 
-  /** Null unless the values rule out the other decimal mark or date order. */
+  /**
+   * The decimal mark or date order that this column proves, for use in ambiguous columns. Null unless its values rule
+   * out the alternative.
+   */
   evidence(): Evidence | null {
     const family = this.chosen();
     const [only, other] = family.fitting();
@@ -282,7 +294,7 @@ export class ColumnSurvey {
     const family = this.families.find(fits);
     if (family !== undefined) return family;
     const fallback = this.hasNested ? this.families.at(-1) : this.fallback;
-    // The candidate that got furthest is the likeliest to be the right one.
+    // Report the error of the reading that failed latest in the file, because that is most likely the intended reading.
     const objections = fallback?.candidates.flatMap(({ mismatch }) => mismatch ?? []) ?? [];
     const furthest = objections.reduce((a, b) => (b.line > a.line ? b : a));
     throw this.failure(furthest, furthest.problem);

@@ -24,7 +24,7 @@ export interface ColumnPlan {
 const required = new Problem('is missing, and the column cannot be null', 'Fill it in, or remove the row.');
 const requiredInKey = new Problem('is missing, and the column is part of the primary key', required.fix);
 
-/** Allowed values that an error lists. */
+/** The most allowed values of a column that an error message lists. */
 const shownValuesMax = 20;
 
 function notAllowed(values: ReadonlySet<unknown>): Problem {
@@ -33,7 +33,10 @@ function notAllowed(values: ReadonlySet<unknown>): Problem {
   return new Problem('is not an allowed value', `Use one of: ${list}.`);
 }
 
-/** Undefined omits the column, so that its default applies. */
+/**
+ * The value to store for an empty field. Undefined omits the column, so that its default applies. Throws if the column
+ * needs a value.
+ */
 function emptyValue(column: ColumnPlan, { line, fields }: FileRecord): JsonValue | undefined {
   const field = fields[column.place];
   if (column.nullable) return field === undefined ? undefined : null;

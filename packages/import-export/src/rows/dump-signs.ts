@@ -11,7 +11,9 @@ const fix = 'If the file is a database dump, pass --escapes postgres or --escape
 export class DumpSigns {
   private escape: Sample | null = null;
   private hasNull = false;
-  /** Whether a backslash starts no escape, as in `C:\dir`. No dump has one. */
+  /**
+   * Whether the file has a backslash that starts no valid escape, as in `C:\dir`. That proves that it is not a dump.
+   */
   private isRuledOut = false;
 
   observe({ line, fields }: FileRecord): void {
@@ -27,7 +29,8 @@ export class DumpSigns {
   }
 
   /**
-   * Throws in place of a note if the signs are strong and the table is new, so that it is not created from wrong text.
+   * Returns a note if the file may be a database dump. If it also has `\N` values and the table is new, throws instead,
+   * so that no table is created with undecoded escapes.
    */
   notes(delimiter: string, isNewTable: boolean): readonly string[] {
     const sample = this.escape;

@@ -1,8 +1,14 @@
 import type { FileRecord, RecordSource } from '../files/field.ts';
 
-/** Hashes held at once, at 8 bytes each. A file with more rows is read once for each share of the hashes. */
+/**
+ * The most key hashes that are held in memory, at 8 bytes each. A file with more rows is read in several passes, each
+ * of which checks a different subset of the hashes.
+ */
 const hashesPerPassMax = 2_097_152;
-/** Repeated hashes whose keys are compared. Almost every one is a real duplicate. */
+/**
+ * The most repeated hashes whose actual keys are compared. A few suffice, because almost every repeated hash is a real
+ * duplicate.
+ */
 const suspectsMax = 1_024;
 
 export interface Duplicate {
@@ -57,7 +63,8 @@ export async function findDuplicate(
   hashesMax = hashesPerPassMax,
 ): Promise<Duplicate | null> {
   const passes = Math.ceil(rows / hashesMax);
-  // Only duplicates make a share overflow this margin, and then the hashes that fit contain some of them.
+  // Allow about 10% more hashes than a pass expects. Only duplicate keys can overflow that margin, and then the hashes
+  // that fit already include a duplicate.
   const hashes = new Float64Array(Math.min(rows, Math.ceil(hashesMax * 1.1) + 1_024));
   for (let pass = 0; pass < passes; pass++) {
     let count = 0;

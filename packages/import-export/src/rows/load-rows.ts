@@ -27,7 +27,10 @@ export interface Load {
   /** The source of the uuids that the plan generates. */
   readonly seed: string;
   readonly from: Stored;
-  /** `isStored` is false if some of those rows still wait for their parents. */
+  /**
+   * Reports how many leading rows have been answered by the cluster. `isStored` is false if some of them still wait for
+   * their parent rows.
+   */
   readonly onSettled: (rows: Stored, isStored: boolean) => void;
 }
 

@@ -7,7 +7,7 @@ export class NumberSpelling {
   private hasComma = false;
   /** Whether a whole number is too small to have a thousands separator. Zero does not count: it is often a filler. */
   private hasSmall = false;
-  /** Whether a whole number is large enough to have one, but does not. */
+  /** Whether a whole number is large enough for a thousands separator but has none, such as `1250`. */
   private hasUngrouped = false;
 
   observe(text: string): void {
@@ -22,7 +22,10 @@ export class NumberSpelling {
     return decimal === '.' ? this.hasComma : this.hasPoint;
   }
 
-  /** Whether the column looks like `980` and `1.250`. A column with three decimals would have `980.000`. */
+  /**
+   * Whether the column seems to hold whole numbers with thousands separators, such as `980` and `1.250`. If `1.250` had
+   * three decimal places, the other value would be written `980.000`.
+   */
   looksWhole(): boolean {
     return this.hasSmall && !this.hasUngrouped;
   }
@@ -34,7 +37,7 @@ export interface Evidence {
   readonly reading: Reading;
   /** True if the column also has thousands separators. */
   readonly isGrouped: boolean;
-  /** True if the column has a decimal comma that cannot separate a list. */
+  /** True if the column has a number such as `1,05`, whose comma must be a decimal mark. `1,5` could also be a list. */
   readonly provesComma: boolean;
 }
 
@@ -43,20 +46,27 @@ export interface FileNotation {
   readonly evidence: readonly Evidence[];
   /** Null for JSON. */
   readonly delimiter: string | null;
-  /** True if a column has dates such as `24.12.2024`, as spreadsheets with a point for thousands write them. */
+  /**
+   * True if a column has dates such as `24.12.2024`. Locales that write dates like this usually separate thousands with
+   * a point.
+   */
   readonly hasDottedDates: boolean;
 }
 
-/** Programs that write JSON, or separate values by commas, use a decimal point. */
+/**
+ * Whether the file's format suggests a decimal point instead of a decimal comma, as JSON and comma-separated values do.
+ */
 export const usesPoint = ({ delimiter }: FileNotation): boolean => delimiter === null || delimiter === ',';
 
 /**
- * Whether the decimal mark of other columns may turn this column's mark into a thousands separator. Their mark alone
- * is not enough: files mix notations, as with coordinates beside prices, and a wrong guess multiplies values by 1,000.
+ * Whether to read an ambiguous value such as `1.250` as 1250, given that other columns use `decimal` as their decimal
+ * mark. That fact alone is not enough: files mix notations, as with coordinates beside prices, and a wrong guess
+ * multiplies values by 1,000.
  */
 export function confirmsThousands(decimal: DecimalMark, spelling: NumberSpelling, file: FileNotation): boolean {
   if (file.evidence.some(({ reading, isGrouped }) => isGrouped && reading.decimal === decimal)) return true;
-  // Semicolons are the separator of locales with a decimal comma.
+  // In a semicolon-separated file, read `1,250` as 1250 only if the column looks like whole numbers. Such files come
+  // from locales with a decimal comma.
   if (decimal === '.') return file.delimiter !== ';' || spelling.looksWhole();
   return !usesPoint(file) && (spelling.looksWhole() || file.hasDottedDates);
 }

@@ -17,14 +17,17 @@ export class NullWords {
     if (!this.firstUses.has(key)) this.firstUses.set(key, { line, field });
   }
 
-  /** Why the words cannot all become null in a new column, or null. */
+  /**
+   * Objects to reading the words as null in a new column if there are different ones, such as `n/a` and `-`, whose
+   * distinction would be lost. Otherwise returns null.
+   */
   doubt(): Doubt | null {
     const [a, b] = [...this.firstUses].filter(([word]) => word !== '').map(([, sample]) => sample);
     if (a === undefined || b === undefined) return null;
     return { reason: `${cite(a)} and ${cite(b)} would both be null`, flag: '--null' };
   }
 
-  /** For a column in which the words are null. */
+  /** The note which tells the user that words such as `n/a` are imported as null in this column. */
   nullNotes(): readonly string[] {
     const [first] = this.firstUses.values();
     if (first === undefined) return [];
@@ -33,7 +36,10 @@ export class NullWords {
     ];
   }
 
-  /** For a text column of a CSV file. `elsewhere` holds the words that are null in other columns. */
+  /**
+   * The note which warns that a word such as `NULL` is kept as text in a CSV text column. `elsewhere` holds the words
+   * that are read as null in other columns.
+   */
   textNotes(elsewhere: ReadonlySet<string>): readonly string[] {
     const [, sample] =
       [...this.firstUses].find(([word]) => word !== '' && (databaseNull.test(word) || elsewhere.has(word))) ?? [];

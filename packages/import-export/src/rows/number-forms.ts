@@ -7,23 +7,29 @@ import { cite, type Doubt, type Sample } from './value-failure.ts';
 
 const address = /^(?:(?:25[0-5]|2[0-4]\d|[01]?\d?\d)(?:\.|$)){4}$/;
 /**
- * Items of similar length, as in `101,102,103` or `10,20,300`. Most amounts have a shorter first group or a `0` after a
- * mark.
+ * Matches a number with thousands separators that may really be a list of items of similar length, such as
+ * `101,102,103` or `10,20,300`. Most real amounts have a shorter first group, or a group that starts with `0`.
  */
 const evenGroups = /^(?:\d{3}(?:[.,][1-9]\d\d)+|\d\d(?:,[1-9]\d)+,[1-9]\d\d)$/;
-/** Identity and account numbers, such as `19.582.027`, are often written like this. */
+/**
+ * Matches a number with two or more separators. Identity and account numbers, such as `19.582.027`, are often written
+ * like that.
+ */
 const severalGroups = /[.,]\d+[.,]/;
 const versionShape = /^\d+(?:\.(?:0|[1-9]\d{0,2}))?$/;
 const accountingSign = /^\(|-$/;
 
-/** Collects the signs that the values of a new column, which all can be read as numbers, are something else. */
+/**
+ * Collects signs that a new column whose values all parse as numbers really holds something else, such as versions,
+ * lists or IP addresses.
+ */
 export class NumberForms {
   private readonly decimal: DecimalMark;
   private readonly paddings = new Collisions();
   /** The first number with a zero at the end of its fraction. */
   private padded: Sample | null = null;
   private isVersionShaped = true;
-  /** The first number with thousands separators, and whether all such numbers are lists or addresses as well. */
+  /** The first number with thousands separators, and whether all such numbers could also be lists or IP addresses. */
   private grouped: Sample | null = null;
   private mayBeGroupedList = true;
   private mayBeAddress = true;
@@ -37,7 +43,9 @@ export class NumberForms {
   private comma: Sample | null = null;
   private commaDigits = 0;
   private hasMixedDigits = false;
-  /** Whether every such number is an ascending pair too, as `2,4` and `10,12` are. */
+  /**
+   * Whether every number with a decimal comma could also be a list of two ascending integers, such as `2,4` or `10,12`.
+   */
   private isAscendingPairs = true;
   /** Whether a number has a decimal comma that cannot separate a list, as in `1,05` or `1.234,5`. */
   provesComma = false;
@@ -79,8 +87,8 @@ export class NumberForms {
 
   private notePadding(whole: string, fraction: string, field: Field, line: number): void {
     const needed = withoutEndZeros(fraction);
-    // Ignore an all-zero fraction on zero, which is often a filler, and in JSON, whose writers differ over `1` and
-    // `1.0`.
+    // Trailing zeros do not count as significant in two cases: in a zero such as `0.00`, which is often a filler, and
+    // in a whole number in JSON, which programs write as either `1` or `1.0`.
     if (needed === '' && (whole === '0' || !(field instanceof Bare))) return;
     if (needed !== fraction) this.padded ??= { line, field };
     this.paddings.observe(`${whole}.${needed}`, needed.length, fraction.length, field, line);
@@ -109,7 +117,8 @@ export class NumberForms {
     const isLocal = this.decimal === ',' && file.hasDottedDates;
     if (isLocal || alike.some(({ isGrouped }) => isGrouped)) return null;
     if (this.hasDoubtfulGroups()) return this.grouped;
-    // Semicolons are the separator of locales with a decimal comma.
+    // A semicolon-separated file usually has decimal commas. Assume so, unless the values all look like ascending pairs
+    // and their lengths after the comma vary.
     const isUsual = file.delimiter === ';' && !(this.isAscendingPairs && this.hasMixedDigits);
     const isProven = this.provesComma || isUsual || alike.some(({ provesComma }) => provesComma);
     return isProven ? null : this.comma;
@@ -121,7 +130,8 @@ export class NumberForms {
     if (pair !== null)
       return { reason: `a number would not keep the decimal places of both ${cite(pair[0])} and ${cite(pair[1])}` };
     if (padded === null || !(padded.field instanceof Bare)) return null;
-    // 1.9 beside 1.10 is a sequence of versions. Prices have the same number of places.
+    // Values such as 1.9 and 1.10 in one column suggest version numbers. Prices would all have the same number of
+    // decimal places.
     const isSequence = this.isVersionShaped && paddings.hasMixedGroup(1) && !namesAmount(header);
     return isSequence || namesVersion(header)
       ? { reason: `${cite(padded)} may be a version, whose last zero counts` }

@@ -23,7 +23,7 @@ export interface ImportPlan {
 
 type Resolved = FileColumn & Pick<ColumnPlan, 'reading'>;
 
-/** A surveyed file. */
+/** A file that has been read once to determine its columns and to count its rows. */
 interface File {
   readonly source: RecordSource;
   readonly columns: readonly Resolved[];
@@ -44,7 +44,10 @@ function planColumn({ header, place, name, reading, existing }: Resolved, isKey:
   return { header, place, name, reading, nullable, hasDefault, isKey, ...(values && { values }) };
 }
 
-/** A row that leaves one of `uuidKeys` empty is never a duplicate. */
+/**
+ * Finds two rows of the file with the same key, or returns null. A row that leaves a column of `uuidKeys` empty gets a
+ * generated uuid, so it is never a duplicate.
+ */
 async function duplicateIn(
   { source, rows, flags }: File,
   key: readonly Resolved[],
@@ -115,7 +118,8 @@ function existingKey(file: File, table: string, { columns, primaryKey }: TableSc
 }
 
 /**
- * Finds the first value that is missing although it is needed, or that is not allowed. The survey only counted values.
+ * Throws at the first row that lacks a required value, or has a value that its column does not allow. It reads the file
+ * again, because the first pass only counted the values.
  */
 async function checkValues(file: File, plans: readonly ColumnPlan[]): Promise<void> {
   const suspects = plans.filter(

@@ -10,12 +10,21 @@ import type { Target } from './target.ts';
 export interface ResumePoint extends Stored {
   readonly tenantId: number;
   readonly table: string;
-  /** Distinguishes the table from an earlier one of that name. Absent until the table exists. */
+  /**
+   * The position of the table's CreateTable, which distinguishes it from a dropped table of the same name. Absent until
+   * the table exists.
+   */
   readonly created?: number;
-  /** The number of the first row, and the rows of the file. Together they fix each row's number. */
+  /**
+   * For an import that uses row numbers as keys: the first row's key, and the number of rows in the file. A resumed
+   * import needs both to give each row the same key again.
+   */
   readonly firstKey: number;
   readonly total: number;
-  /** Present if the import generates uuids for the key. It fixes each row's uuid. */
+  /**
+   * The seed from which the import derives generated uuid keys, if it needs any. A resumed import thus gives each row
+   * the same uuid again.
+   */
   readonly seed?: string;
 }
 

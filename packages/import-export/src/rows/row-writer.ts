@@ -28,7 +28,7 @@ export interface Destination {
   readonly links?: TableLinks;
   /** The tables that this import fills, including this one. A row may wait for a parent in any of them. */
   readonly filled: ReadonlySet<unknown>;
-  /** The rows of those tables that wait. */
+  /** The rows that are put off until their parent rows are imported, for all tables in `filled`. */
   readonly orphans: WaitingRows;
 }
 
@@ -38,9 +38,9 @@ function retryAfterMs(result: ExecResult): number | null {
   return typeof wait === 'number' ? wait : null;
 }
 
-/** `file` is given if the import has several. */
+/** The error for a row that the cluster has rejected. `file` is given only if the import has several files. */
 export function rejection(line: number | undefined, report: ErrorReport, file?: string): CliFailure {
-  // The cluster's advice is meant for programs.
+  // Remove the advice at the end of the cluster's message, such as "use Update". It does not apply to importing a file.
   const problem = report.message.replace(
     report.code === 'DuplicateKey' ? /; use Update.*$/s : /; insert that row first[^;]*$/,
     '',
@@ -53,8 +53,8 @@ export function rejection(line: number | undefined, report: ErrorReport, file?: 
 }
 
 /**
- * What an Insert that met a stored row means: the row counts as there, lacks references that were to follow, or
- * conflicts.
+ * How to treat an Insert whose key already exists. `there`: skip the row. `unlinked`: an interrupted import stored the
+ * row without its nullable references, which must still be written. `conflict`: report an error.
  */
 type Duplicate = 'there' | 'unlinked' | 'conflict';
 
@@ -126,7 +126,8 @@ export class RowWriter {
     const isOrphan = report?.code === 'ReferenceViolation' && this.to.filled.has(report['parent']);
     if (report !== null && !isOrphan && (duplicate ?? 'conflict') === 'conflict')
       throw rejection(line, report, this.to.file);
-    // An earlier row of the file with the same key wins, although it is not stored yet.
+    // With `--on-duplicate skip`, the file's first row with a key wins, even if that row is still waiting for its
+    // parent.
     const isSkipped = duplicate === 'there' || (flags.onDuplicate === 'skip' && orphans.has(command));
     if (isSkipped) {
       if (result.ok) orphans.overrule(command);
@@ -155,7 +156,10 @@ export class RowWriter {
     return results;
   }
 
-  /** After an interruption, a stored row with the same values is one that the earlier run wrote. */
+  /**
+   * Classifies a row whose key already exists. When resuming, a stored row with equal values is taken to be from the
+   * interrupted run, and is no conflict.
+   */
   private async duplicateOf(row: JsonRow): Promise<Duplicate> {
     const { tenantId, table, primaryKey, links, filled } = this.to;
     const optional = links?.links.flatMap((link) => (filled.has(link.table) ? (link.nullable ?? []) : [])) ?? [];

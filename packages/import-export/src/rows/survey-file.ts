@@ -75,7 +75,8 @@ class Columns {
     const { headers } = this.source;
     const renamed = this.flags.rename?.find(([given]) => selects(given, headers, place))?.[1];
     const wanted = renamed ?? columnNameOf(header, place);
-    // A header that is a valid name has the first claim to it.
+    // A name is also taken if another header spells it exactly. With the headers `a b` and `a_b`, the second gets the
+    // name `a_b`.
     const isTaken = (name: string): boolean =>
       this.found.some((column) => column.name === name) ||
       (name !== header && renamed === undefined && headers.includes(name));
@@ -102,7 +103,10 @@ function checkKnown({ header, name, existing }: FileColumn, { table, schema }: T
   );
 }
 
-/** Counts only text, which makes it a lower bound. The cluster rejects a row that is just over the limit. */
+/**
+ * Throws if a row is certain to exceed the size limit. Only long text values are counted, so a row just over the limit
+ * passes here and is rejected by the cluster.
+ */
 function checkSize({ line, fields }: FileRecord, columns: readonly FileColumn[]): void {
   let bytes = 0;
   for (const { place, existing } of columns) {
@@ -114,7 +118,7 @@ function checkSize({ line, fields }: FileRecord, columns: readonly FileColumn[])
   throw fail('RowTooLarge', problem, 'Shorten it, or leave a column out with --ignore-columns.');
 }
 
-/** A misspelt name must not be ignored silently. */
+/** Throws if a flag names a column that the file does not have, so that a misspelt name is not silently ignored. */
 function checkFlags({ headers }: RecordSource, columns: readonly FileColumn[], flags: RowFlags): void {
   const given = {
     '--ignore-columns': flags.ignoreColumns,
@@ -133,7 +137,8 @@ export const noSuchHeader = (flag: string, name: string, headers: readonly strin
 function observe({ place, survey, existing, changes }: FileColumn, record: FileRecord, flags: RowFlags): void {
   const field = record.fields[place];
   survey.observe(field, record.line);
-  // A JSON row that omits a column asks for its default.
+  // Count the empty values of a required column. A column that a JSON row omits does not count, because that asks for
+  // the default.
   if (existing?.nullable === false && field !== undefined && isMissing(field, flags)) changes.observeEmpty(record);
 }
 
@@ -155,7 +160,7 @@ export async function surveyFile(source: RecordSource, target: Target, flags: Ro
     }
   }
   checkFlags(source, columns.found, flags);
-  // Spreadsheets leave empty columns without a name after the data.
+  // Drop the columns that have neither a name nor a value. Spreadsheets often leave such columns after the data.
   const used = columns.found.filter(({ header, survey }) => header !== '' || survey.count > 0);
   for (const column of used) checkKnown(column, target, flags);
   const dumpNotes = dumpSigns?.notes(source.delimiter ?? '', target.schema === null) ?? [];

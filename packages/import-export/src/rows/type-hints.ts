@@ -8,7 +8,7 @@ import { cite, type Sample } from './value-failure.ts';
 const unit = /^[$€£¥₹]\s*|\s*[$€£¥₹%]$/;
 const isNumber = (text: string): boolean => plainNumber(text, '.') !== null || plainNumber(text, ',') !== null;
 
-/** For a text column whose first value resembles a number. */
+/** A note that explains why a column was inferred as text although its first value resembles a number. */
 export function numberHint({ line, field }: Sample, decimal: DecimalMark | undefined): readonly string[] {
   const text = trimmedText(field) ?? '';
   const example = `${quoted(field)} on line ${line}`;
@@ -23,7 +23,10 @@ export function numberHint({ line, field }: Sample, decimal: DecimalMark | undef
     : [];
 }
 
-/** How each unit writes a likely time: spreadsheet days from 1908 to 2119, and the others from 2001 to 2033. */
+/**
+ * For each unit of time, a pattern for the numbers that would be plausible dates: 1908 to 2119 for spreadsheet days,
+ * and 2001 to 2033 for Unix times.
+ */
 const timeNumbers = [
   ['excel', /^([3-9]|[1-7]\d)\d{3}([.,]\d+)?$/],
   ['s', /^1\d{9}([.,]\d+)?$/],
@@ -31,7 +34,9 @@ const timeNumbers = [
   ['us', /^1\d{15}([.,]\d+)?$/],
 ] as const;
 
-/** For a number column whose name, and at least half of whose numbers, suggest a time. */
+/**
+ * Produces a hint that a number column may hold timestamps, if its name and at least half of its numbers suggest that.
+ */
 export class TimeHint {
   private readonly isNamed: boolean;
   private first: (Sample & { readonly epochUnit: string }) | null = null;
@@ -51,7 +56,7 @@ export class TimeHint {
       this.first ??= { line, field, epochUnit };
       return;
     }
-    // A spreadsheet's formula gives 0 for an empty date.
+    // Do not count 0 as evidence against a time, because a spreadsheet's formula gives 0 for an empty date.
     if (text !== '0') this.others += 1;
   }
 

@@ -3,7 +3,10 @@ import type { FileRecord, TextChange } from '../files/field.ts';
 import type { ColumnPlan } from './convert-row.ts';
 import { Tally } from './value-failure.ts';
 
-/** Counts the values of one column that are stored otherwise than written, for reasons other than its notation. */
+/**
+ * Counts the values of one column that the import changes, for notes to the user: those that lose spaces or a leading
+ * apostrophe, and empty values in a required column.
+ */
 export class ValueChanges {
   private readonly removed = { spaces: new Tally(), apostrophe: new Tally() };
   private empty = 0;

@@ -11,7 +11,7 @@ export interface Sample {
 /** Why a new column cannot have a type that all its values fit. */
 export interface Doubt {
   readonly reason: string;
-  /** A flag that removes the doubt, as --types always does. */
+  /** A flag, such as --null, with which the user can resolve the doubt. --types always can, so it is not named here. */
   readonly flag?: string;
 }
 

@@ -29,7 +29,7 @@ const noteEveryRows = 8_192;
 export interface Checked {
   /** As the user typed it. */
   readonly name: string;
-  /** Null for a pipe. */
+  /** The file's absolute path, or null for a pipe. */
   readonly path: string | null;
   readonly source: RecordSource;
   readonly target: Target;
@@ -62,7 +62,7 @@ class Progress {
     if (now.records - this.noted.records >= noteEveryRows) this.note();
   }
 
-  /** Saves it if possible. Returns whether the import of this file can be resumed. */
+  /** Writes the progress file if possible. Returns whether the import of this file can be resumed. */
   note(): boolean {
     const { path, from, flags, plan } = this.file;
     const { records, checksum } = (this.noted = this.stored);
@@ -141,7 +141,10 @@ function stopped(error: unknown, files: readonly Checked[], records: number, can
   return new CliFailure(report, `${state} ${remedyFor(report, files)} ${resume}.`);
 }
 
-/** The start of a sentence that ends with how to resume. */
+/**
+ * What the user must do before resuming, as the start of a sentence, such as "Correct the line, and". The caller
+ * appends how to resume.
+ */
 function remedyFor({ code, retryable, outcome, parent, child }: ErrorReport, files: readonly Checked[]): string {
   if (code === 'DuplicateKey') return 'Correct the line, or pass --on-duplicate skip or --on-duplicate replace, and';
   if (code === 'ReferenceViolation' && parent !== undefined) {

@@ -1,6 +1,9 @@
 export type DecimalMark = '.' | ',';
 
-/** Thousands are groups of three, or groups of two before the last three as in India. */
+/**
+ * The pattern of an unsigned number with this decimal mark. Its digits may be grouped in threes (`1,234,567`) or in the
+ * Indian way (`12,34,567`).
+ */
 function pattern(mark: DecimalMark): RegExp {
   const other = mark === '.' ? ',' : '.';
   const grouped = String.raw`[1-9]\d{0,2}([${other} '’])\d{3}(?:\2\d{3})*|[1-9]\d?(?:[${other}]\d\d)+[${other}]\d{3}`;
@@ -34,13 +37,14 @@ export function plainNumber(text: string, mark: DecimalMark): string | null {
 }
 
 /**
- * Post codes, phone numbers, part numbers and the like: as numbers they would lose a leading zero, a plus sign, their
- * spacing or a last mark. Programs write an exponent with a fraction or a sign, unlike the `E` of `12E3`.
+ * Whether text that parses as a number is more likely a post code, phone number or part number. As a number it would
+ * lose a leading zero, a plus sign, its spaces, or a final point or comma. `12E3` counts too, because programs write
+ * exponents with a fraction or a sign, as in `1.2E4`.
  */
 export const looksLikeCode = (text: string): boolean =>
   /^([-−–(（]?[0０][\d０-９]|[+＋]|\d+( \d+)+$|\d+[.,]$|\d+[.,]?[eE]\d+$|\d{2,}[eE])/.test(text);
 
-/** A loop, because the pattern `0+$` takes quadratic time on a long run of digits. */
+/** Removes trailing zeros. It uses a loop, because the pattern `0+$` takes quadratic time on a long run of digits. */
 export function withoutEndZeros(digits: string): string {
   let end = digits.length;
   while (digits[end - 1] === '0') end -= 1;

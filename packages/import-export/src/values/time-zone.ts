@@ -17,13 +17,13 @@ export interface TimeZone {
   readonly name: string;
   /**
    * The instants that a wall-clock time can mean, in ascending order. There are two if a clock change repeats or skips
-   * that time. Both sides are milliseconds since 1970.
+   * that time. The argument and the results are in milliseconds since 1970.
    */
   readonly instantsOf: (wallMs: number) => readonly number[];
 }
 
 function formatIn(name: string): Intl.DateTimeFormat {
-  // Abbreviations are ambiguous: Intl takes BST for Bangladesh.
+  // Accept only names such as Europe/London. Abbreviations are ambiguous: Intl takes BST for Bangladesh.
   if (name.includes('/')) {
     try {
       return new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });

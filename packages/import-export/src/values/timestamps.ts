@@ -13,7 +13,10 @@ export interface TimeFlags {
   readonly dateOrder?: DateOrder;
   readonly centuryStart?: number;
   readonly epochUnit?: (typeof epochUnits)[number];
-  /** True if midnight needs a zone too, because the other values of its column are not known. */
+  /**
+   * True if the value is read without the rest of its column. A midnight without a zone then needs --timezone like any
+   * other time, because nothing shows that the column holds only dates.
+   */
   readonly isAlone?: boolean;
 }
 
@@ -75,7 +78,7 @@ function numericDate(text: string, order: DateOrder, flags: TimeFlags): DatePart
   const [all, a = '', separator, b = '', c = ''] = match;
   const rest = text.slice(all.length);
   if (iso !== null || (order === 'ymd' && c.length === 2)) return { year: a, month: Number(b), day: Number(c), rest };
-  // 1.2.10 is more likely a version number.
+  // Do not read a short dotted value such as 1.2.10 as a date. It is more likely a version number.
   if (order === 'ymd' || (separator === '.' && c.length === 2 && all.length < 8)) return null;
   // No common locale writes the month first with dots.
   const isDayFirst = order === 'dmy' || (separator === '.' && flags.dateOrder === undefined);
@@ -91,7 +94,10 @@ function namedDate(whole: string): DateParts | null {
   return month === 0 ? null : { year, month, day: Number(day), rest: text.slice(all.length) };
 }
 
-/** 400 years repeat the calendar exactly. `Date.UTC` would take the years 0 to 99 for 1900 to 1999. */
+/**
+ * The length of 400 years, after which the calendar repeats exactly. Dates are computed 400 years later and shifted
+ * back, because `Date.UTC` takes the years 0 to 99 for 1900 to 1999.
+ */
 const eraMs = 146_097 * 86_400_000;
 
 function midnightMs({ year: digits, month, day }: DateParts, { centuryStart }: TimeFlags): number | Problem {
@@ -121,7 +127,7 @@ function withClock(dayMs: number, rest: string, flags: TimeFlags): Micros | Prob
   if (Number(hours) > (half === undefined ? 23 : 12)) return notATime;
   const hour = half === undefined ? Number(hours) : (Number(hours) % 12) + (half.toLowerCase() === 'p' ? 12 : 0);
   const wallMs = dayMs + ((hour * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
-  // Databases write a date as midnight without a zone.
+  // Read midnight without a zone as a plain date, which needs no --timezone. Databases export dates in that form.
   const isDate = zone === '' && wallMs === dayMs && Number(fraction) === 0;
   if (isDate && flags.timezone === undefined && flags.isAlone !== true) return micros(dayMs, 0);
   const offsetMs = zone === '' ? 0 : fixedOffsetMs(zone);
@@ -141,7 +147,10 @@ export function readDate(text: string, order: DateOrder, flags: TimeFlags): Micr
   return date.rest === '' ? micros(dayMs, 0) : withClock(dayMs, date.rest, flags);
 }
 
-/** Reads a date without other values to show its order of day and month. */
+/**
+ * Reads a single date, without a column of others to show the order of day and month. If both orders give valid but
+ * different dates, it returns a `Problem`.
+ */
 export function readUnambiguousDate(text: string, given: TimeFlags): Micros | Problem {
   const flags = { ...given, isAlone: true };
   const first = readDate(text, flags.dateOrder ?? 'dmy', flags);
@@ -162,13 +171,17 @@ export function mayBeOtherThanDate(text: string): boolean {
   if (/^\d{4}\.(\d\.\d\d?|\d\d\.\d)$/.test(text)) return true;
   if (/^[\d./-]+$/.test(text))
     return !/^\d{4}-\d\d-\d\d$/.test(text) && /(?<!\d)(?!1[5-9]|2[01]|9999|0001)\d{4}/.test(text);
-  // JavaScript writes the name of the time zone in parentheses.
+  // Text in parentheses is a remark, unless it is the zone name that JavaScript's `Date` prints after an offset such as
+  // `GMT+0100`.
   if (text.endsWith(')') && !/GMT[-+]\d{4} \(/.test(text)) return true;
   const day = weekday.exec(text)?.[0];
   return day !== undefined && !/^(mon|tues?|wed(nes)?|thu(rs?)?|fri|sat(ur)?|sun)(day)?\b/i.test(day);
 }
 
-/** Spreadsheets count days from 1899-12-30. Before day 61 they disagree with each other. */
+/**
+ * The spreadsheet day number of 1970-01-01. Spreadsheets count days from 1899-12-30, but disagree with each other
+ * before day 61.
+ */
 const excelDaysTo1970 = 25_569;
 const epochNumber = /^(-?\d{1,20})(?:[.,](\d{1,20}))?(us)?$/;
 const unitExponents = { s: 6, ms: 3, us: 0, ns: -3 };
