@@ -22,7 +22,10 @@ export function describeArchives({ replicas }: StatusDocument): readonly string[
   });
 }
 
-/** Empty for a cluster without a backup, which has its own warning. */
+/**
+ * A line about the last restore drill that passed, or a reminder to run one. A cluster without a backup gets no
+ * reminder, because `status` already warns of the missing backup.
+ */
 export function describeRestoreDrill({ restoreDrill, replicas }: StatusDocument): readonly string[] {
   if (restoreDrill === undefined) {
     const hasBackup = replicas.some((row) => row.reachable && row.hasBackup === true);

@@ -15,7 +15,10 @@ interface Group {
   readonly voters: readonly number[];
 }
 
-/** The given endpoints may lead only to the node that was just removed, so the other members' are tried next. */
+/**
+ * Fetches the status after a membership change, or returns null. The given endpoints may lead only to the node that was
+ * just removed, so the other members' endpoints are tried next.
+ */
 async function statusAfter(endpoints: Endpoints, before: StatusDocument): Promise<StatusDocument | null> {
   const members = before.replicas.flatMap(({ reachable, endpoint }) => (reachable && endpoint ? [endpoint] : []));
   for (const urls of [endpoints.urls, endpoints.tls === undefined ? members : members.map(withTls)]) {
@@ -25,7 +28,10 @@ async function statusAfter(endpoints: Endpoints, before: StatusDocument): Promis
   return null;
 }
 
-/** Whether waiting could not improve the result, because every voter that answers already counts. */
+/**
+ * Whether every voter that answers is healthy and counts towards the failures that the cluster tolerates. Further
+ * waiting could then not improve the result.
+ */
 function hasSettled(status: StatusDocument, voters: readonly number[]): boolean {
   const answering = status.replicas.filter(({ replica, reachable }) => reachable && voters.includes(replica));
   const { canLoseNow, problem, impaired } = currentTolerance(status, voters);

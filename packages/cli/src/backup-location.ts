@@ -28,7 +28,7 @@ export const withBackupFlags = (command: Command): Command =>
       'use the AWS role of this instance or container (default: KIMBERLITE_BACKUP_METADATA_CREDENTIALS)',
     );
 
-/** For a command that only reads a backup. */
+/** Adds the backup flags and `--cluster` to a command that only reads a backup. */
 export const withBackupSource = (command: Command): Command =>
   withBackupFlags(
     command.option('--cluster <dir>', "take the key, and by default the archive, from this cluster's directory"),

@@ -7,8 +7,8 @@ import { line } from './terminal.ts';
 const exitAfterMs = 500;
 
 /**
- * Runs a command that loads an application's module only to check it. The module's timers and sockets neither end nor
- * prolong it.
+ * Runs a command that loads an application's module only to check it. Timers and sockets that the module opens can
+ * neither crash the command nor keep its process alive.
  */
 export async function besideModule<T>({ terminal }: Context, command: () => Promise<T>): Promise<T> {
   containApplication({

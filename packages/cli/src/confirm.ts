@@ -3,7 +3,7 @@ import type { Context } from './context.ts';
 
 export const canAsk = ({ terminal }: Context): boolean => terminal.interactive && process.stdin.isTTY === true;
 
-/** Asks on a terminal. A script has no operator to ask, and goes on. */
+/** Asks a yes-or-no question on the terminal. Without a terminal, as in a script, it returns true. */
 export async function confirm(context: Context, question: string): Promise<boolean> {
   if (!canAsk(context)) return true;
   context.terminal.err(`${question} [y/N] `);

@@ -8,7 +8,7 @@ import { line, type Terminal } from './terminal.ts';
 export interface Context {
   readonly terminal: Terminal;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** An absolute path. */
+  /** The working directory, as an absolute path. */
   readonly directory: string;
   /** A stream, because the input may be larger than memory. */
   readonly stdin: () => AsyncIterable<Uint8Array | string>;

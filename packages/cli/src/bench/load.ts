@@ -23,12 +23,15 @@ export interface BenchOptions {
   readonly signal: AbortSignal;
 }
 
-/** Keeps a benchmark's tenant id away from ids that users choose. */
+/** The lowest id of a benchmark's temporary tenant. It is far above the ids that users normally choose. */
 const tenantIdMin = 1_000_000_000;
 const progressMs = 250;
 const deleteMsMax = 5_000;
 const checkMsMax = 10_000;
-/** A lane waits this long after an error, so that it does not spin while the cluster is unreachable. */
+/**
+ * Each of the benchmark's call loops waits this long after an error, so that it does not spin while the cluster is
+ * unreachable.
+ */
 const pauseAfterErrorMs = 20;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
@@ -120,12 +123,15 @@ async function checkData(workload: Workload, onTrouble: (text: string) => void):
 interface Lane {
   readonly workload: Workload;
   readonly lane: number;
-  /** The measure that counts a call made at this time. */
+  /**
+   * Returns the statistics in which to count a call that starts at this time. Calls during the warm-up are counted
+   * separately.
+   */
   readonly measureAt: (atMs: number) => Measure;
   readonly running: (atMs: number) => boolean;
 }
 
-/** Makes one call at a time. */
+/** Runs one lane: a loop that starts the next call as soon as the previous one has ended. */
 async function runLane({ workload, lane, measureAt, running }: Lane): Promise<void> {
   // One clock reading ends a call and starts the next.
   let sinceMs = performance.now();

@@ -38,7 +38,7 @@ export class Measure {
   acknowledged(kind: CallKind, latencyMs: number): void {
     if (kind === 'read') this.reads += 1;
     else this.writes += 1;
-    // The histogram takes whole numbers from 1.
+    // Record nanoseconds, and at least 1, because the histogram accepts only positive integers.
     this.latencies.record(Math.max(1, Math.round(latencyMs * nanosecondsPerMs)));
   }
 

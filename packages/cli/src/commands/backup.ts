@@ -119,7 +119,10 @@ function expectUsable(
   if (follow !== true && uploadEvery !== undefined) throw new UsageFailure('--upload-every needs --follow.');
 }
 
-/** An idle node confirms its log once a second, and the archiver renews its lease only after that. */
+/**
+ * The shortest allowed wait before a standby archiver takes over. An idle node confirms its log only once a second, and
+ * the active archiver renews its lease only after that, so a shorter wait could displace a working archiver.
+ */
 const takeoverMsMin = 3000;
 
 function expectArchiverFlags({ follow, verifyEvery, standby, takeoverAfter, name, singleWriter }: Flags): void {

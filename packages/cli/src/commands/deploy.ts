@@ -106,7 +106,10 @@ async function tenantsOf(client: Database, { tenant, rollback }: Flags): Promise
   return tenant === 'all' ? (await listTenants(client)).rows.map((row) => Number(row['tenantId'])) : (tenant ?? [1]);
 }
 
-/** `load` runs the module on this machine, for its backfill functions. */
+/**
+ * Plans the schema changes of a deploy. `load` loads the application's module on this machine, and is called only if
+ * the migration needs its backfill functions.
+ */
 async function planOf(
   client: Database,
   { schema, changes }: Loaded,

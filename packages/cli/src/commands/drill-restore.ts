@@ -70,7 +70,10 @@ export function addDrillRestore(drill: Command, context: Context, bin: string): 
   ]);
 }
 
-/** Commander gives `drill` every flag that it knows, even after the name of a subcommand. */
+/**
+ * Copies flags from `drill` to its subcommand, and refuses those that the subcommand lacks. Commander assigns every
+ * flag that `drill` defines to `drill`, even if it follows the subcommand's name.
+ */
 function passFlagsOn(drill: Command, command: Command): void {
   for (const option of drill.options) {
     const name = option.attributeName();

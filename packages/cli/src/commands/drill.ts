@@ -51,9 +51,15 @@ import { line } from '../terminal.ts';
 import { version } from '../version.ts';
 import { addDrillRestore } from './drill-restore.ts';
 
-/** The lowest rate of calls. Below it, the pauses between calls would show as write gaps. */
+/**
+ * The lowest rate of calls per second. At a lower rate, the drill would mistake the pauses between calls for
+ * interruptions of writes.
+ */
 const rateMin = 50;
-/** The largest size in MiB, which keeps the budget that a drill sets within its limit. */
+/**
+ * The largest amount of data that a drill may generate, in MiB. More would need a state budget above the highest that
+ * can be set.
+ */
 const sizeMibMax = 262_144;
 /** The number of users is limited, because each has connections of its own, all in one process. */
 const usersMax = 1_000;
@@ -256,7 +262,8 @@ function listenForStop({ terminal }: Context, names: readonly DrillName[], { com
   const isManual = names.includes('observe') && command === undefined;
   const removeHandlers = onSignals({
     onStop: () => (isManual ? finish : abort).abort(),
-    // An aborted drill kills its nodes at once, so a further signal can only cut a repair command's wait short.
+    // On a repeated signal, exit at once only with --command, because the drill may be waiting for the operator's
+    // repair command. Otherwise aborting is enough, since it kills the drill's nodes at once.
     onKill: () => (command === undefined ? abort.abort() : process.exit(1)),
   });
   // With --duration, stdin is left alone: reading a terminal would suspend a background job.

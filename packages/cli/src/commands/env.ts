@@ -57,7 +57,7 @@ export function addEnv(program: Command, context: Context): void {
     .addOption(new Option('--generate', 'use 32 random bytes, in base64url').conflicts(['file', 'from']))
     .action(async (names: string[], flags: Flags) => {
       const options = optionsOf(context, flags);
-      // A wrong directory is reported before the prompt.
+      // Read the secrets only to check the directory, so that a wrong one is reported before the user types a value.
       secretNames(options.directory);
       report(context, flags, 'Set', await editSecrets(options, await readValues(context, names, flags)));
     });

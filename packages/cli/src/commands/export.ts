@@ -115,7 +115,8 @@ async function withSource<T>(
   const { location, access } = await backupLocation(context, flags.backup === true ? undefined : flags.backup, flags);
   return withWorkspace(access.spoolDir, async (workspace) => {
     const options = { access, until: targetOf(flags), reporter, workspace };
-    // Skip reading later ids and revocations for CSV, which holds neither counters nor revocations.
+    // For CSV, do not collect the ids issued and tokens revoked after the backup's target point. CSV cannot hold id
+    // counters or revocations.
     const carry = flags.format === 'csv' ? undefined : await prepareCarry(location, options);
     const replay = await replayBackup(location, options);
     const state = carry?.(replay).state;

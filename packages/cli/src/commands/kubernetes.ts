@@ -42,7 +42,7 @@ interface PrepareFlags extends PodFlags {
   readonly configs: string;
 }
 
-/** How often a pod that waits for the other pods reads the record. */
+/** While a pod waits for the other pods, it reads the ConfigMap that records their volumes at this interval. */
 const recordPollMs = 1000;
 
 const replicaNumber = (flag: string): ((text: string) => number) => wholeNumber(flag, 0, podsMax - 1);

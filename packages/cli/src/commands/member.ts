@@ -33,7 +33,7 @@ interface Changed {
   readonly epoch: number;
   readonly voters: readonly number[];
   readonly standbys: readonly number[];
-  /** Assumes that all voters are healthy. */
+  /** How many voters the new group can lose without stopping writes, assuming that all of them are healthy now. */
   readonly canLose: number;
   readonly checkpointInterval: number;
   readonly membership: string;

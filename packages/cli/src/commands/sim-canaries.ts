@@ -18,8 +18,8 @@ interface Flags {
   readonly shrink?: number;
 }
 
-// The canaries are not in the tarball, because they patch a checkout's build. They are loaded at run time, and these
-// types describe the parts that this command uses.
+// Canaries are deliberate bugs that test whether the simulator detects them. They patch a checkout's build, so the npm
+// package omits them. Their module is loaded at run time, and these types describe the parts that this command uses.
 interface Result {
   readonly pitfall: string;
   readonly canary: string;

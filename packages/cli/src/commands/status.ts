@@ -36,7 +36,10 @@ export function addStatus(program: Command, context: Context): void {
 
 type ReachableRow = Extract<ReplicaRow, { reachable: true }>;
 
-/** A node blanks part of its row for a token that is limited to a tenant or to some tables. */
+/**
+ * Whether the node has withheld part of its status, as it does for a token that is limited to a tenant or to some
+ * tables. A process id of 0 shows that.
+ */
 const isBlanked = (row: ReplicaRow): boolean => row.reachable && row.pid === 0;
 
 const megabytes = (bytes: number): string => `${(bytes / 1_048_576).toFixed(1)} MiB`;
@@ -153,7 +156,7 @@ function warningShown({ colors }: Terminal, { kind, replica, code, severity, mes
   return severity === 'critical' ? colors.red(text) : colors.yellow(text);
 }
 
-/** The lines that need no action. */
+/** The informational lines of `kimberlite status`, as opposed to its warnings. */
 function* notesOf(document: StatusDocument): Iterable<string> {
   const { replicas, states } = document;
   if (replicas.some(isBlanked)) yield 'Disk use, state hashes and warnings need a token for all tenants.';

@@ -37,7 +37,7 @@ export const withDestination = (command: Command): Command =>
     .option('--to-ca <file>', "trust this certificate authority for the target (default: the source's)");
 
 interface Destination {
-  /** Undefined if no flag names the target, as when a move continues. */
+  /** The target cluster's endpoints. Undefined if no flag names the target, as when an interrupted move is resumed. */
   readonly to: readonly string[] | undefined;
   readonly loginAt: (urls: readonly string[]) => Endpoints;
 }

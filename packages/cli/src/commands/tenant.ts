@@ -59,8 +59,8 @@ function report(context: Context, { json }: ClusterOptions, fields: object, text
 }
 
 /**
- * Whether the record sends the tenant's calls to another cluster. The target of an aborted move keeps sending them to
- * the source, including CreateTenant.
+ * Whether this cluster redirects the tenant's calls to another cluster because of the move. That also holds for the
+ * target of an aborted move, which keeps redirecting all calls to the source, even CreateTenant.
  */
 const hasDestination = (move: MoveStatus): boolean =>
   isOutgoing(move) || (move.phase === 'discarded' && move.cluster !== null);

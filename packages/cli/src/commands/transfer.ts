@@ -13,7 +13,10 @@ import {
 import { describePlacement, holdSecondsOf, isMisplaced } from '../placement-text.ts';
 import { line } from '../terminal.ts';
 
-/** Transfers before giving up. Each one makes only the next replica in order the primary. */
+/**
+ * The most transfers to request before giving up. Each passes the primary's role only to the next replica in order, so
+ * reaching a chosen replica can take several.
+ */
 const stepsMax = 12;
 const replicaMax = 5;
 /** How long to wait for a new primary. A view change takes a few hundred milliseconds. */

@@ -107,7 +107,7 @@ function forTenants<T>(context: Context, flags: Flags, visit: (tenant: WorkTenan
   return withClient(endpoints, async (client) => {
     const tenants = await workTenants(client, flags.tenant ?? (typeof own === 'number' ? own : 0));
     const results: T[] = [];
-    // A frozen tenant rejects changes to its work, which ends the command, so the others go first.
+    // Handle frozen tenants last. They reject changes to their timers and actions, and that error ends the command.
     for (const left of [tenants.filter(({ frozen }) => !frozen), tenants.filter(({ frozen }) => frozen)]) {
       while (left.length > 0)
         results.push(...(await Promise.all(left.splice(0, tenantsAtOnce).flatMap((tenant) => visit(tenant) ?? []))));

@@ -8,9 +8,12 @@ const loadMsMax = 300_000;
 const pollMs = 100;
 
 export interface Loaded {
-  /** After a trial, the exports that a migration needs. */
+  /**
+   * The module's exports that a migration needs, encoded. Nodes report them only for a trial load, which precedes the
+   * switch to a release.
+   */
   readonly schema: string;
-  /** Known only after a trial. */
+  /** The edition that each node found in the module. Nodes report it only for a trial load. */
   readonly editions: NodeEditions;
   /** What each node reported as changed after loading the release on trial. Undefined for a node of release 0.5.0. */
   readonly changes: readonly Extract<ReleaseAnswer, { ok: true }>['change'][];
@@ -33,7 +36,7 @@ async function askNode(endpoints: Endpoints, row: AnsweredRow, route: string): P
 
 /**
  * Waits until every node that is up has loaded a release. It asks one at a time and the primary last, so that a release
- * that ends its process costs one backup.
+ * which crashes a node takes down only one backup.
  */
 export async function awaitLoaded(endpoints: Endpoints, id: string, position: number): Promise<Loaded> {
   const { replicas, primary } = await statusOf(endpoints);

@@ -17,7 +17,7 @@ import { isPrivateKey } from './package-copies.ts';
 import { isInside, nameIn } from './release-paths.ts';
 import { type Import, traceModule } from './trace-module.ts';
 
-/** The paths are real and absolute. */
+/** The inputs of a release. All paths are absolute, with symbolic links resolved. */
 export interface Project {
   readonly directory: string;
   readonly module: string;
@@ -39,7 +39,8 @@ const bytesOf = (paths: ReadonlyMap<string, string>): number =>
 const refuse = (problem: string, fix: string): Error => fail('ReleaseInvalid', `${problem}.`, `${fix}.`);
 
 /**
- * Leaves out hidden files such as `.env`. `parents` are the real paths of the directories above, from the outermost.
+ * Yields the files at or below `path`, except hidden ones such as `.env`. `parents` holds the real paths of the
+ * enclosing directories, outermost first, to detect links that lead outside or form a loop.
  */
 function* filesIn(path: string, parents: readonly string[] = []): Generator<string> {
   const real = realpathSync(path);
@@ -76,7 +77,7 @@ function readAll(paths: ReadonlyMap<string, string>, otherBytes: number): Map<st
   return contents;
 }
 
-/** Runs none of the application's code. */
+/** Packs a project's code, packages and site into a release, without running any of the application's code. */
 export async function buildRelease(project: Project): Promise<BuiltRelease> {
   const { directory, module, site } = project;
   const [bundle, onHosts] = [bundlerFor(directory, module), new HostPackages(project.external)];

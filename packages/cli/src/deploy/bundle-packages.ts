@@ -8,7 +8,7 @@ import { declareLocations, findReaders, type Reader } from './file-locations.ts'
 import { copiesDirectory, type CopyOptions, PackageCopies } from './package-copies.ts';
 import type { Import } from './trace-module.ts';
 
-/** The paths are relative to the release's code. */
+/** The application's npm packages, bundled. Paths are relative to the code directory within the release. */
 export interface BundledPackages {
   readonly bundle: string;
   /** The bundle, and the files that its packages read. */
@@ -16,7 +16,10 @@ export interface BundledPackages {
   readonly warnings: readonly string[];
 }
 
-/** Set aside for each line that is added to the bundle. It exceeds the longest path. */
+/**
+ * The bytes of the release's size limit to reserve for each generated line of the bundle, which holds a file's
+ * location. It exceeds the longest path.
+ */
 const lineBytesMax = 8192;
 
 function withCopies(code: Uint8Array, readers: readonly Reader[], options: CopyOptions): BundledPackages {
@@ -37,8 +40,8 @@ function withCopies(code: Uint8Array, readers: readonly Reader[], options: CopyO
 }
 
 /**
- * Bundles packages into one file, which exports a function to load each under its key in `members`. It is CommonJS,
- * which a node runs without compiling it first, and can forget after the next deploy.
+ * Bundles packages into one file, which exports a function to load each under its key in `members`. The file is
+ * CommonJS, so a node need not transform it, and can unload it after the next deploy.
  */
 export async function bundlePackages(
   bundle: Bundler,
@@ -73,7 +76,7 @@ export async function bundlePackages(
     define: { 'import.meta': '__importMeta' },
     plugins: [{ name: 'packages', setup }],
   });
-  // esbuild loads files in any order, and equal projects must give equal releases.
+  // Sort the files, because esbuild loads them in any order, and the same project must always give the same release.
   readers.sort((a, b) => (a.file < b.file ? -1 : 1));
   return withCopies(code, readers, options);
 }

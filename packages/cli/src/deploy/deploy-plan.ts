@@ -17,11 +17,14 @@ export interface PlanOptions {
   readonly outgoing: Exports | null;
   readonly hasFormerNames: boolean;
   readonly isRollback: boolean;
-  /** Whether a conflict stops the command. It does if the module declares an edition and `--force` is not given. */
+  /**
+   * Whether to refuse a deploy whose schema changes would break the old or the new release while it serves. True if the
+   * module declares an edition and `--force` is not given.
+   */
   readonly stopsAtConflict: boolean;
   /**
-   * Whether a tenant that runs out of space may run its drops before the switch. It may if the module declares no
-   * edition.
+   * Whether a tenant that runs out of space may run the migration's drops early, while the old release still serves.
+   * True if the module declares no edition.
    */
   readonly mayDropEarly?: boolean;
 }
@@ -29,7 +32,7 @@ export interface PlanOptions {
 /** What `--dry-run` prints. Each line begins with the tenants that it applies to. */
 export type PlanSummary = Readonly<Record<keyof TenantDeploy['texts'] | 'conflicts' | 'warnings', readonly string[]>>;
 
-/** How many tenants a line names. */
+/** The most tenant ids that one line of the plan lists. */
 const tenantsShownMax = 5;
 
 const moduleSchema = (exports: Exports): ModuleSchema =>
@@ -58,7 +61,9 @@ function byText(tenants: readonly TenantDeploy[], textsOf: (tenant: TenantDeploy
   });
 }
 
-/** What a deploy or a rollback does to all its tenants, before and after the switch. */
+/**
+ * The changes that a deploy or rollback makes to all its tenants, before and after the nodes switch to the new release.
+ */
 export class DeployPlan {
   private readonly options: PlanOptions;
   private readonly tenants: readonly TenantDeploy[];
@@ -68,7 +73,7 @@ export class DeployPlan {
     this.tenants = tenants;
   }
 
-  /** Changes nothing. */
+  /** Reads the tenants' schemas and computes the plan, without changing anything. */
   static async read(options: PlanOptions): Promise<DeployPlan> {
     const { client, incoming, outgoing, hasFormerNames, isRollback } = options;
     const schema = moduleSchema(incoming);
@@ -111,7 +116,8 @@ export class DeployPlan {
   }
 
   /**
-   * Announces what may fail, and does the work before the switch. Returns the work after it.
+   * Warns of calls that may fail during the deploy, and makes the changes that precede the switch to the new release.
+   * Returns a function that makes the remaining changes.
    * @param confirm Rejects if the phase that is about to start must not, as when another deploy has taken over.
    */
   async start(report: (text: string) => void, confirm: () => Promise<void>): Promise<() => Promise<void>> {
@@ -127,8 +133,8 @@ export class DeployPlan {
     };
     const run = async (phase: number): Promise<void> => {
       for (const [i, tenant] of this.tenants.filter((each) => each.phases.has(phase)).entries()) {
-        // After the switch, confirm before every tenant. A rollback may begin at any time, and needs the columns that
-        // have not been dropped yet.
+        // Once the new release is in force, check before every tenant that no other deploy has taken over. A rollback
+        // may begin at any time, and needs the columns that have not been dropped yet.
         if (i === 0 || phase === phases.afterSwitch) await confirm();
         const { changes, kept = [] } = await tenant.run(phase, confirm).catch((error: unknown) => {
           const mayRetry = this.options.mayDropEarly === true && phase < phases.afterSwitch && lacksSpace(error);

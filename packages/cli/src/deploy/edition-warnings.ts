@@ -1,4 +1,5 @@
-// A node of release 0.5.0 runs a module with its own `defineFunctions`, which ignores the edition without an error.
+// Warns of nodes that ignore a module's `edition`. A node of release 0.5.0 runs the module with its own
+// `defineFunctions`, which ignores that option without an error.
 
 /** By replica: the edition that it found in a release, null for none, and undefined if it does not know of editions. */
 export type NodeEditions = ReadonlyMap<number, string | null | undefined>;

@@ -13,7 +13,10 @@ import { nameIn } from './release-paths.ts';
 export interface Reader {
   readonly file: string;
   readonly root: string;
-  /** Holds its location. Undefined if it only imports packages by computed names. */
+  /**
+   * The name of the generated variable that replaces the file's `__dirname` and `import.meta`. Undefined if the file
+   * needs no location, and only imports packages by computed names.
+   */
   readonly variable: string | undefined;
   /** The packages that it may load outside the bundle. */
   readonly dependencies: readonly string[];
@@ -21,7 +24,8 @@ export interface Reader {
 
 const mayRead = /__dirname|__filename|import\.meta(?!\.env)|require\.resolve|\b(require|import)\((?!\s*['"])/;
 const startsScripts = /\bWorker\(|\bfork\b|\bexecPath\b/;
-// These two match code as esbuild prints it.
+// Patterns for an `import()` with a computed argument, and for imports with a literal one. Both assume code as esbuild
+// formats it.
 const computedImport = /\bimport\((?!["`])/;
 const bundledImports = /(\bfrom |\bimport |(?<![\w$.])(require|import)\()"[^"\n]*"/g;
 
@@ -29,7 +33,10 @@ const bundledImports = /(\bfrom |\bimport |(?<![\w$.])(require|import)\()"[^"\n]
 const stringsIn = (code: string): string[] =>
   [...code.matchAll(/["'`]([\w@./-]+)(?=["'`$])/g)].map(([, text = '']) => text);
 
-/** The declared dependencies that the code names, itself or through the package's scripts that it names. */
+/**
+ * The package's declared dependencies whose names occur as strings in `code`. It also searches the package's other
+ * scripts whose paths occur there.
+ */
 function dependenciesNamed(code: string, file: string, root: string): string[] {
   const { dependencies, optionalDependencies, peerDependencies } = manifestOf(root);
   const named = new Set(startsScripts.test(code) ? Object.keys(dependencies ?? {}) : []);
@@ -63,7 +70,10 @@ async function withLocation({ esbuild }: PluginBuild, source: string, variable: 
   return code.replace(computed, `${variable}.require(`).replaceAll(define.require, 'require');
 }
 
-/** Rewrites the readers among the files that esbuild loads, and adds them to `readers`. */
+/**
+ * Adds an esbuild hook that finds the files which locate other files at run time, as through `__dirname`. It rewrites
+ * them to use their package's copy in the release, and adds them to `readers`.
+ */
 export function findReaders(build: PluginBuild, directory: string, readers: Reader[]): void {
   build.onLoad({ filter: /\.[cm]?js$/, namespace: 'file' }, async ({ path: file }) => {
     const source = readFileSync(file, 'utf8');
@@ -72,7 +82,7 @@ export function findReaders(build: PluginBuild, directory: string, readers: Read
     // Skip Kimberlite's own packages, which read files only for the CLI's commands.
     if (/^kimberlite$|^@kimberlite\//.test(nameOf(root))) return undefined;
     const variable = `__location_${createHash('sha256').update(nameIn(directory, file)).digest('hex').slice(0, 16)}`;
-    // The build reports a syntax error, with its file.
+    // Ignore a syntax error here. The build itself reports it later, with the file's name.
     const code = await withLocation(build, source, variable).catch(() => '');
     const isLocated = code.includes(variable);
     if (!isLocated && !computedImport.test(code)) return undefined;

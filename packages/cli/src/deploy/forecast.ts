@@ -21,9 +21,10 @@ import { commandOf, PlannedTables } from './planned-tables.ts';
 import { type Binding, conflict, type Misfit, misfitsOf, missingColumn, type Role } from './release-fit.ts';
 import { phases } from './stage-timing.ts';
 
-// Plays a deploy through without any I/O, and finds what each of the two releases could not do while it is in force.
+// Simulates a deploy's schema changes without any I/O. It finds where the tables would not fit the old release before
+// the switch, or the new release after it.
 
-/** A release's definitions. */
+/** The tables and migration options that a release's module exports. */
 export interface Defined extends ExportedSchema {
   readonly wanted: ReadonlyMap<string, WantedTable>;
 }
@@ -56,7 +57,7 @@ function definedAs({ shapes, indexes }: PlannedTables): Defined {
 }
 
 export interface Releases {
-  /** Null if the nodes run no module. */
+  /** The definitions of the release that is being replaced. Null if the nodes run no module. */
   readonly outgoing: Defined | 'unknown' | null;
   readonly incoming: Defined;
   /** Whether every node lets code reach a renamed column by its former name. */
@@ -96,7 +97,7 @@ class Rehearsal {
     this.renames.set(step.table, [...others, { step: step.name, names: step.rename, isDone: true, version }]);
   }
 
-  /** Resolves names as the nodes do. */
+  /** Maps a release's column names in this table to the stored names, following renames as the nodes do. */
   bind(release: Defined, table: string): Binding {
     const definition = release.tables.find(({ name }) => name === table) as TableDefinition;
     const stored = this.tables.shapes.get(table)?.columns ?? new Map();
@@ -171,7 +172,10 @@ function* missedWrites(timed: TimedStage, later: readonly TimedStage[], binding:
   }
 }
 
-/** Where the data of each column is after a stage. */
+/**
+ * Updates a map from a release's column names to stored names for one stage: it follows the stage's renames, and
+ * removes the columns that it drops.
+ */
 const followed = (binding: Binding, { stage }: TimedStage): Binding =>
   stage.works.map(commandOf).reduce((before, command) => {
     if (command?.type !== 'AlterTable') return before;
@@ -218,7 +222,10 @@ function rehearse(releases: Releases, rehearsal: Rehearsal, ordered: readonly Ti
   return { outgoing: outgoing.filter(({ text }) => !present.has(text)), incoming };
 }
 
-/** Whether the nodes can tell that a release is older than a table's rename in this version. */
+/**
+ * Whether the nodes can tell if a release was written before or after a column rename. They cannot if the release lacks
+ * the table, or its `migration.version` equals `renamedIn`, the version that made the rename.
+ */
 const isKnownAge = ({ wanted, version }: Defined, table: string, renamedIn: number | undefined): boolean =>
   wanted.has(table) && (version === undefined || version !== renamedIn);
 

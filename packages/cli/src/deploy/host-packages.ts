@@ -30,7 +30,10 @@ export class HostPackages {
     return names === '' ? [] : [`Left to the hosts: ${names}.`, remedy];
   }
 
-  /** @param file Where the specifier leads on this machine, if that is known. */
+  /**
+   * Whether the imported package must be installed on the hosts instead of bundled.
+   * @param file Where the specifier leads on this machine, if that is known.
+   */
   takes(specifier: string, file = ''): boolean {
     if (isPath(specifier) || specifier.startsWith('#')) return false;
     const name = packageNameOf(specifier);

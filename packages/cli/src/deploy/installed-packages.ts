@@ -30,7 +30,10 @@ export const upwardsFrom = (path: string): string[] =>
 
 const installedPath = /^.*[\\/]node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/;
 
-/** Undefined outside `node_modules`, as in a workspace's package. */
+/**
+ * The root of the installed package that contains this path. Undefined outside `node_modules`, as in a workspace's
+ * package.
+ */
 export const installedRootOf = (path: string): string | undefined => installedPath.exec(path)?.[0];
 
 export const rootOf = (file: string): string =>
@@ -49,7 +52,10 @@ export function findDependency(root: string, name: string): string | undefined {
   return found === undefined || !isSafePath(name) ? undefined : realpathSync(found);
 }
 
-/** Hidden files, other packages, source maps and types. TypeScript itself reads its `lib.*.d.ts`. */
+/**
+ * The names to leave out of a package's copy: hidden files, nested packages, source maps and type declarations.
+ * `lib.*.d.ts` files are kept, because the TypeScript package reads them at run time.
+ */
 const unwanted = /^\.|^node_modules$|\.([cm]?[jt]s|css)\.map$|^(?!lib\.).*\.d\.[cm]?ts$/;
 
 /** The files that a package may read. Links are left out, because they may lead into the project. */

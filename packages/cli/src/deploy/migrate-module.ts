@@ -34,7 +34,8 @@ export async function migrateModule(
   dryRun = false,
 ): Promise<Migration> {
   const migrate = (): Promise<Migration> => client.tenant(tenantId).migrate(tables, { dryRun, ...options });
-  // The tenant is created only if that proves necessary, because a token for one tenant may not even try.
+  // Try the migration first, and create the tenant only if it is missing. A token for one tenant may not send
+  // CreateTenant, even if that tenant exists.
   try {
     return await migrate();
   } catch (error) {

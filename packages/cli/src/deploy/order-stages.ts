@@ -3,8 +3,8 @@ import { columnsMax, constraintsPerTableMax, indexesPerTableMax } from '@kimberl
 import { commandOf, PlannedTables } from './planned-tables.ts';
 import { aspects, commandTiming, fillTiming, phases, stepTiming, type Timing } from './stage-timing.ts';
 
-// Spreads a migration's plan over the phases of a deploy, without any I/O. The result equals that of the plan's own
-// order.
+// Assigns the stages of a migration's plan to the phases of a deploy, without any I/O. The reordered stages leave the
+// same tables as the plan's original order would.
 
 export interface TimedStage {
   readonly stage: Stage;
@@ -22,7 +22,7 @@ const readsRows = ({ backfill = {} }: Step): boolean =>
 
 const isPresent = (column: string) => ({ not: { [column]: null } });
 
-/** A pass of a backfill over some of its rows, which leaves no record in the log. */
+/** An extra pass of a backfill, over the rows that match `conditions`. It is not recorded in the migration log. */
 function passOf(work: Backfill, texts: string[], onceAs: string, conditions: readonly object[]): Stage {
   const where = { and: [work.fill.where ?? {}, ...conditions] } as NonNullable<Step['where']>;
   return { texts, onceAs, works: [conditions.length === 0 ? work : { ...work, fill: { ...work.fill, where } }] };
@@ -74,8 +74,8 @@ function crowdedTables({ catalogue, plan }: Survey): string[] {
 }
 
 /**
- * Orders stages by their dependencies. A stage moves to an earlier phase, as far as it may, if one that depends on it
- * runs there. Otherwise the dependent stage waits.
+ * Adjusts the stages' phases so that none runs before a stage that it depends on. The prerequisite first moves to an
+ * earlier phase, as far as its `earliest` allows. If that is not enough, the dependent stage moves to a later phase.
  */
 function settle(list: readonly Ordering[], alwaysNeeded: readonly string[]): void {
   const changers = new Map<string, Ordering[]>();
@@ -150,8 +150,8 @@ export function droppedSources({ stage, step }: TimedStage, later: readonly Time
 }
 
 /**
- * The previous release inserts rows until the switch. These passes fill them while the columns that they read still
- * exist.
+ * The final backfill passes, for rows that the old release inserted between a backfill and the switch to the new
+ * release. They run before the columns that they read are dropped.
  */
 export function lastPasses(ordered: readonly TimedStage[]): Stage[] {
   return ordered.flatMap((timed, i) => {

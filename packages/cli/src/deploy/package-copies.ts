@@ -17,8 +17,8 @@ import { isInside, nameIn } from './release-paths.ts';
 // No path in a package's code selects a file, so a package that reads `../../.env` cannot bring it into the release.
 
 /**
- * Holds the copies. They may lack dependencies, so they must not hide the hosts' packages from the application's own
- * files.
+ * The directory in a release that holds the copied packages. It is not the application's node_modules, because a copy
+ * may be incomplete, and must not shadow a package that is installed on the hosts.
  */
 export const copiesDirectory = 'bundled-packages';
 /** The deepest nesting of packages. Versions that depend on each other in a cycle would otherwise nest without end. */
@@ -37,7 +37,10 @@ export interface CopyOptions {
 export const isPrivateKey = (data: Buffer): boolean =>
   /^-----BEGIN [A-Z ]*PRIVATE KEY/.test(data.toString('latin1', 0, 64));
 
-/** ELF, Mach-O or PE. The hosts may be another platform, and a release's files are not executable. */
+/**
+ * Whether a file is a native executable (ELF, Mach-O or PE). A release cannot use one: the hosts may be another
+ * platform, and its files are not executable.
+ */
 const isProgram = (data: Buffer): boolean => /^(7f454c46|cffaedfe|4d5a[79][08]00)$/.test(data.toString('hex', 0, 4));
 
 /** For each package's root, the roots of the dependencies that it may load from disk, by their names. */
@@ -70,7 +73,8 @@ function neededBy(readers: readonly Reader[], onHosts: HostPackages): ReadonlyMa
 function layOut(readers: readonly Reader[], onHosts: HostPackages): ReadonlyMap<string, string> {
   const [needs, places] = [neededBy(readers, onHosts), new Map<string, string>()];
   const below = (parent: string, name: string): string => `${parent}/node_modules/${name}`;
-  // The bundle resolves computed names from the top, so the versions that it needs come first.
+  // Give the top-level node_modules first to the versions that bundled files load at run time, because the bundle looks
+  // for packages only there.
   for (const { root, dependencies } of readers)
     for (const [name, needed] of needs.get(root) ?? [])
       if (dependencies.includes(name)) places.set(below(copiesDirectory, name), needed);
@@ -105,7 +109,7 @@ export class PackageCopies {
     for (const [place, root] of layOut(readers, options.onHosts)) this.copy(root, place);
   }
 
-  /** Undefined if its package has no copy. */
+  /** The path of the file's copy within the release. Undefined if its package was not copied. */
   pathOf({ root, file }: Reader): string | undefined {
     return this.places.has(root) ? `${this.places.get(root)}/${nameIn(root, file)}` : undefined;
   }

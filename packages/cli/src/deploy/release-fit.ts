@@ -11,12 +11,16 @@ import {
 import type { Row } from '@kimberlite/kernel';
 import type { PlannedTables } from './planned-tables.ts';
 
-// Compares a release's definition of a table with the table. The definition is all that is known of what its code does.
+// Compares a release's definition of a table with the stored table, to predict which of its calls would fail. The
+// release's code is not analysed, so the definition stands for what it reads and writes.
 
 export interface Misfit {
-  /** Continues a sentence that begins with the release. */
+  /** The problem, worded to follow the release's name, such as "cannot find the table users". */
   readonly text: string;
-  /** If false, only calls that break a new rule fail, which is the rule's purpose. */
+  /**
+   * Whether the mismatch breaks the release. If false it is only a warning, as for a new constraint that rejects just
+   * the calls which violate it.
+   */
   readonly isConflict: boolean;
 }
 
@@ -26,7 +30,10 @@ export interface Misfit {
  */
 export type Role = 'outgoing' | 'incoming';
 
-/** Where a release finds its columns, by its own names. One that it cannot reach is missing. */
+/**
+ * Maps each column name in a release's definition to the stored column's name, which differs after a rename. A column
+ * that the release cannot reach has no entry.
+ */
 export type Binding = ReadonlyMap<string, string>;
 
 export const conflict = (text: string): Misfit => ({ text, isConflict: true });

@@ -4,7 +4,10 @@ import { decodeHead, encodeJson, type Head, type PackedRelease, readManifest } f
 import { askWhole, fail } from '@kimberlite/tooling';
 
 const table = { tenantId: 0, table: '$releases' } as const;
-/** The bytes uploaded per command. They are sent one at a time, which leaves the log's pipeline to the application. */
+/**
+ * The most bytes of a release that one command uploads. The commands are sent one at a time, so that they do not crowd
+ * out the application's writes.
+ */
 const commandBytes = 262_144;
 
 const overtaken = (): Error =>
@@ -14,7 +17,10 @@ const overtaken = (): Error =>
     'Let it finish, then deploy again.',
   );
 
-/** One deploy's access to `$releases`. Its writes fail once another deploy has written the head. */
+/**
+ * One deploy's access to the system table `$releases`. Its writes fail once another deploy has changed the head, the
+ * row that says which release is in force.
+ */
 export class ReleaseStore {
   head: Head = decodeHead(undefined);
   /** The position of this deploy's last write. */
@@ -48,7 +54,7 @@ export class ReleaseStore {
     return this.write([]);
   }
 
-  /** Returns the bytes that the cluster lacked. */
+  /** Uploads the release's chunks that the cluster lacks, and returns their total size in bytes. */
   async upload({ chunks }: PackedRelease): Promise<number> {
     const stored = await this.collect(chunks.keys());
     const missing = [...chunks].flatMap(([name, data]) => (stored.has(name) ? [] : { name, data }));

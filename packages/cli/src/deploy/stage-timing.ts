@@ -33,14 +33,18 @@ export interface Timing {
   readonly needs: readonly string[];
 }
 
-/** Columns, references and their inverses share a table's names. */
+/**
+ * Dependency keys for names within a table. Columns, references and inverse references share one namespace, so they
+ * share these keys too.
+ */
 const named = (table: string, names: readonly string[]): string[] => names.map((name) => `${table}\0name ${name}`);
 const indexNamed = (index: string): string => `\0index ${index}`;
 
 /**
- * Parts of a table that have no name. `rows` is what a backfill reads, `steps` are backfills that have yet to read it,
- * `rules` may reject its writes, `indexes` may prevent a change of their columns, and `space` is what a drop frees
- * under the table's limits.
+ * The properties of a table, other than names, through which one change can depend on another. `rows` is the data that
+ * a backfill reads. `steps` are the backfills that have yet to read it. `rules` are constraints that may reject a
+ * backfill's writes. `indexes` may prevent a change of their columns. `space` is the capacity within the table's
+ * limits, which a drop frees.
  */
 type Aspect = 'existence' | 'rows' | 'steps' | 'rules' | 'indexes' | 'space';
 export const aspects = (table: string, ...list: Aspect[]): string[] => list.map((aspect) => `${table}\0${aspect}`);
