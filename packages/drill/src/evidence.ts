@@ -11,7 +11,7 @@ interface Watched {
   readonly signal?: AbortSignal;
 }
 
-/** Long enough for a restart on a loaded machine. */
+/** How long to wait for nodes to answer or for a fault to show. It allows for a restart on a loaded machine. */
 export const answerMsMax = 120_000;
 
 /** Fails the drill unless `holds`. `missing` names what was not observed. */
@@ -57,7 +57,10 @@ export async function viewChanged(stage: Watched, before: readonly NodeStatus[])
   return describeRise(from, to);
 }
 
-/** Counts the views since `before`, for faults that need not cause any. Each epoch counts its own views. */
+/**
+ * Describes the view changes since `before`, without requiring any. View numbers are subtracted only within one epoch,
+ * because each epoch counts its own.
+ */
 export async function viewChanges(stage: Watched, before: readonly NodeStatus[]): Promise<string> {
   const [from, to] = [highestView(before), highestView(await answering(stage))];
   return epochOf(from) === epochOf(to) ? `view changes: ${to - from}` : describeRise(from, to);

@@ -9,22 +9,26 @@ import type { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { waitFor } from './wait.ts';
 
-// The parts of a round, and the faults that are signals to processes. `scenarios/` has the faults that need a rig.
+// Defines a drill round, and the faults that only send signals to processes. `scenarios/` has the faults that also need
+// a `Rig`, which controls the nodes' network, disks and clocks.
 
 export type FaultKind = ScenarioName;
 
 export interface Stage {
   readonly cluster: StruckCluster;
-  /** Present if the drill started the cluster itself. */
+  /** Controls the nodes' network, disks and clocks. Present only if the drill started the cluster itself. */
   readonly rig?: Rig;
   readonly load: Load;
   /** The tenant of the load. */
   readonly tenantId: number;
-  /** Runs beside the plain load. Null if only the plain load runs. */
+  /**
+   * The transactions, watches, expiring rows and locks that run beside the plain reads and writes. Null if they are not
+   * enabled.
+   */
   readonly mixed: MixedWorkload | null;
-  /** Present if the cluster was filled before the first round. */
+  /** The data with which the drill filled the cluster before the first round, if any. */
   readonly stored?: StoredData;
-  /** One per node, in node order. */
+  /** The clients that each send reads to one fixed node, in node order. */
   readonly probes: readonly Probe[];
   readonly registers: number;
   /** How long a pause or a partition lasts at least; each scenario has its own default. */
@@ -38,7 +42,7 @@ export interface Injected {
   readonly replicas: readonly number[];
   /** When the fault was injected. */
   readonly at: number;
-  /** Set if the scenario disturbed the cluster before `at`. */
+  /** When the scenario first disturbed the cluster, if that was before `at`, such as by a pause before a kill. */
   readonly disturbedAt?: number;
   readonly repair: () => Promise<void>;
   /** Whether the write gap also covers the repair and the time right after it. */
@@ -151,7 +155,7 @@ export const pauseThenKill: Inject = async (stage, round) => {
   return { ...(await killPrimary(stage, round)), disturbedAt: paused.at };
 };
 
-/** Attempts to stop the primary, which may lose its role just before each. */
+/** The most attempts to pause the primary. An attempt fails if the node loses its role just before the signal. */
 const stopAttemptsMax = 20;
 
 /**
@@ -188,7 +192,10 @@ async function stopPrimary(stage: Stage): Promise<{ primary: number; at: number 
  */
 const statusTimeoutMs = 100;
 
-/** Null if the node was no longer the primary, or answered too slowly. */
+/**
+ * Pauses the primary, queues the probe's queries in its socket, and returns the time of the pause. Returns null if the
+ * node was no longer the primary, or answered too slowly.
+ */
 async function stopWithQueriesFirst({ cluster }: Stage, primary: number, probe: Probe): Promise<number | null> {
   try {
     // Ask twice. The first answer shows that the primary has read what the backups had sent, and the second that
@@ -218,7 +225,9 @@ export const everyRegisterWritten = (stage: Stage, at: number): Promise<true> =>
     { timeoutMs: progressMsMax, ...stage },
   );
 
-/** Long enough to tell a stall from a heavily loaded machine. */
+/**
+ * How long to wait for acknowledgements before the cluster counts as stalled. It allows for a heavily loaded machine.
+ */
 const progressMsMax = 120_000;
 
 /** Waits until that many more writes and reads have been acknowledged. */

@@ -35,7 +35,7 @@ export const isDiverged = ({ hashes }: HashesAtOp): boolean => new Set(hashes).s
  * 64th op, and show the newest of those in their status.
  */
 export class SeenHashes {
-  /** By op, and then by replica. */
+  /** The state hashes reported so far, by op and then by replica. */
   private readonly seen = new Map<number, Map<number, string>>();
   private readonly opMin: number;
 
@@ -44,7 +44,10 @@ export class SeenHashes {
     this.opMin = opMin;
   }
 
-  /** Adds a survey. Returns the hashes at the newest op for which each of its replicas has ever shown one. */
+  /**
+   * Records the hashes in one status row per replica. Returns the hashes at the newest op that all of these replicas
+   * have reported, now or earlier.
+   */
   add(rows: readonly (HashStatus & { readonly replica: number })[]): HashesAtOp | undefined {
     for (const { replica, stateHash, stateHashOp, recentHashes = [] } of rows) {
       for (const { op, hash } of [...recentHashes, { op: stateHashOp, hash: stateHash }])

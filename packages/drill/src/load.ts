@@ -265,7 +265,8 @@ export class Load {
 type ShownRow = Readonly<Record<string, unknown>>;
 
 /**
- * Every row of a table, these columns of it and its `$version`, read with the default consistency. The key comes first.
+ * Reads `columns` and `$version` from every row of a table, with the default consistency. The first of `columns` must
+ * be the key.
  */
 export async function readTable(
   tenant: Tenant,

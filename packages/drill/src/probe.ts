@@ -143,13 +143,16 @@ export class Probe {
     try {
       return this.access.token === undefined ? {} : { token: this.access.token() };
     } catch {
-      // The token file may be in the middle of an update. The node closes the connection, and the next dial reads it
-      // again.
+      // Connect without a token if the token file cannot be read, as during an update. The node then closes the
+      // connection, and the next attempt reads the file again.
       return {};
     }
   }
 
-  /** Queries sent on a closed connection are never answered. */
+  /**
+   * Drops the pending queries and rejects the pending status requests, because a closed connection will never answer
+   * them.
+   */
   private forget(): void {
     this.welcomed = false;
     this.open.clear();

@@ -83,7 +83,7 @@ export class ProcessCluster implements StruckCluster {
   readonly directory: string;
   private readonly clusterId: string;
   private readonly credentials: Credentials | null;
-  /** By replica. A removed replica keeps its ports for the node that takes its place. */
+  /** Each node's ports, indexed by replica. A removed replica keeps its ports for the node that takes its place. */
   private readonly ports: Ports[] = [];
   private current: readonly Member[] = [];
   private readonly waker = new Waker();

@@ -57,7 +57,8 @@ export function checkObjective(
  */
 export function describeReport(report: CheckedReport, where?: string): string {
   const { writeGapMs: gap, objective, application } = report;
-  // An application's problems quote its users' text, whose lines must not pass for the report's own.
+  // Escape control characters and prefix continuation lines. A problem may quote application data, which must not look
+  // like a line of the report.
   const quoted = (problem: string): string =>
     application === undefined ? problem : problem.split('\n').map(escapeControls).join('\n  !   ');
   return [

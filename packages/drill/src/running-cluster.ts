@@ -21,11 +21,11 @@ interface RunningNode {
   readonly endpoint: string;
   readonly adminUrl: string;
   readonly dataDir: string;
-  /** Changes with each start. */
+  /** The node's process id, which changes with each restart. */
   pid: number;
 }
 
-/** A supervisor may wait a while before it restarts a node that keeps exiting. */
+/** How long to wait for a killed node to return. Its supervisor may delay restarting a node that keeps exiting. */
 const restartMsMax = 120_000;
 /**
  * How long to look for an op at which all nodes show a hash, before skipping the comparison. Nodes of the first
@@ -151,7 +151,7 @@ export async function findVoters({
   }
   // Standbys do not vote, so the drill injects no faults into them.
   const voters = replicas.filter(({ role }) => role !== 'standby').map(well);
-  // A node hides its process id from a limited token.
+  // A node reports its pid as 0 if the token may not read the whole cluster's status.
   if (voters.some(({ pid }) => pid === 0)) {
     throw refused('PermissionDenied', 'a drill needs an admin token for all tenants');
   }
@@ -239,7 +239,7 @@ function isNode({ pid, dataDir }: Pick<RunningNode, 'pid' | 'dataDir'>): boolean
   }
 }
 
-/** Empty for a file that was closed meanwhile. */
+/** Returns a symbolic link's target, or '' if the link is gone, as when the process has closed that file descriptor. */
 function linkOf(path: string): string {
   try {
     return readlinkSync(path);

@@ -59,7 +59,10 @@ const links: Setup = { proxies: 'peers' };
 const machine: Setup = { preload: true };
 /** The log is trimmed soon, so that a new node has to fetch a checkpoint. */
 const shortLog: Setup = { settings: { checkpointInterval: 512 } };
-/** Checkpoints are frequent, so that cuts also interrupt them and the trimming of the log. */
+/**
+ * Puts each node on its own volume for power cuts. Checkpoints are frequent, so that the cuts also interrupt checkpoint
+ * writes and log trimming.
+ */
 const volumes: Setup = { hasVolumes: true, settings: { checkpointInterval: 128 } };
 const large: Setup = { dataBytes: 256 * 2 ** 20 };
 

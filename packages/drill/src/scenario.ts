@@ -28,7 +28,7 @@ export interface Observer {
   stop(): Promise<void>;
 }
 
-/** A scenario that is not in the table. */
+/** A scenario that the caller supplies, instead of naming one in `scenario-table.ts`. */
 export interface CustomScenario {
   readonly name: string;
   readonly inject: Inject;
@@ -123,7 +123,7 @@ export interface DrillReport extends Verdict {
   readonly stateHash: string;
   /** Number of reads answered to probes, which each query one node whatever its role. */
   readonly probeReads: number;
-  /** How many of those a backup answered. */
+  /** How many of the `probeReads` a backup answered. */
   readonly backupReads?: number;
   /** One verdict per feature of the mixed workload, and one for stored data. Empty without either. */
   readonly kinds: readonly KindVerdict[];
@@ -283,8 +283,9 @@ const readFinal = async ({ load }: Stage): Promise<FinalState> => ({
 });
 
 /**
- * A node that lost acknowledged writes often stops, which ends the round. The other nodes can still show the loss.
- * Null if the cluster does not answer, or is not the drill's own.
+ * Reads the final tables after a failed round. A node that lost acknowledged writes often stops, which fails the round,
+ * but the other nodes can still show the loss. Returns null if the cluster does not answer, or if the drill did not
+ * start it.
  */
 async function readAfterFailure(stage: Stage): Promise<FinalState | null> {
   if (stage.rig === undefined) return null;

@@ -12,9 +12,11 @@ const insertsInFlight = 512;
 const laneCount = 4;
 /** One in this many reads is followed by a write, which makes the backups read the row too. */
 const readsPerWrite = 4;
-/** Leaves room for what the budget counts beside a row's text. */
+/**
+ * Bytes of the cluster's data budget to allow for each byte of row text. The budget also counts each row's overhead.
+ */
 const budgetPerDataByte = 2;
-/** The default budget, which remains for the load. */
+/** The default data budget, which is kept available for the drill's load in addition to the stored rows. */
 const budgetBytesMin = 2 ** 30;
 
 export interface StoredRow {
@@ -84,18 +86,21 @@ export class StoredData {
     await db.createTenant({ tenantId, name: 'stored data' });
     const columns = { id: 'int', revision: 'int', text: 'text' } as const;
     await db.tenant(tenantId).createTable('stored', { columns, primaryKey: ['id'] });
-    // Single inserts, because the older build of an upgrade may have no others.
+    // Insert the rows one by one, because the older build in an upgrade drill may not support bulk inserts.
     const { table } = this;
     let next = 0;
     const fill = async (): Promise<void> => {
       while (next < this.rows) await table.insert(storedRow(next++, 0));
     };
     await Promise.all(Array.from({ length: insertsInFlight }, fill));
-    // Rows can leave memory only once a checkpoint holds them.
+    // Force a checkpoint, because a node can evict rows from memory only once a checkpoint holds them.
     await db.exec({ type: 'Checkpoint' });
   }
 
-  /** Each lane has its own rows, so no read overlaps a write of the same row. */
+  /**
+   * Starts the concurrent read-and-rewrite loops. Each loop has its own rows, so no read overlaps a write of the same
+   * row.
+   */
   start(): void {
     const turnOf = (lane: number) => () => this.visit(lane + laneCount * randomInt(this.rows / laneCount));
     this.lanes.start(Array.from({ length: laneCount }, (_, lane) => turnOf(lane)));

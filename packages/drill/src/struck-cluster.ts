@@ -11,7 +11,10 @@ export interface StruckCluster {
   readonly members: readonly { readonly replica: number }[];
   readonly endpoints: readonly string[];
   readonly access?: ClusterAccess;
-  /** Present if the drill reaches the cluster's hosts. */
+  /**
+   * Arranges for the drill's tenants to be deleted if the drill dies. Present only if the drill has ssh access to the
+   * cluster's hosts.
+   */
   readonly custody?: TenantCustody | undefined;
   /** After SIGKILL it resolves when the process is gone. */
   signal(replica: number, signal: FaultSignal): Promise<void>;
@@ -26,6 +29,6 @@ export interface StruckCluster {
    * write.
    */
   settled(timeoutMs?: number): Promise<HashesAtOp>;
-  /** Leaves no process stopped. */
+  /** Releases the cluster. No process that the drill paused with SIGSTOP stays paused. */
   close(): Promise<void>;
 }

@@ -82,7 +82,7 @@ function judgeLost(history: readonly Recorded[], final: FinalState, say: Say): n
     if (!isAcknowledgedWrite(call)) continue;
     const table = call.kind === 'insert' ? 'rows' : 'registers';
     const row = final[table].get(call.key);
-    // A register may have been written again; a row is not.
+    // Compare values only for inserted rows, which never change. A register may have been overwritten since.
     const isThere = row !== undefined && (call.kind !== 'insert' || row.value === call.value);
     if (!isThere) gone.set(`${table} ${call.key}`, call);
   }
@@ -90,7 +90,10 @@ function judgeLost(history: readonly Recorded[], final: FinalState, say: Say): n
   return gone.size;
 }
 
-/** Each id is inserted by one call only, so a rejection as a duplicate is that call having run twice. */
+/**
+ * Counts the inserts that took effect wrongly. Each id is inserted by only one call, so a duplicate-key rejection means
+ * that this call ran twice.
+ */
 function judgeInserts(history: readonly Recorded[], final: FinalState | null, say: Say): number {
   const rows = final?.rows ?? new Map<string, FinalRow>();
   let wrong = 0;
@@ -124,7 +127,10 @@ function judgeHashes(hashes: readonly HashesAtOp[], say: Say): number {
   return differing.length;
 }
 
-/** A row's version is the position of its last write. A different version means that the write ran again. */
+/**
+ * Counts the rows whose version differs from the acknowledged position of their last write. Such a difference means
+ * that the write ran again.
+ */
 function judgeVersions(history: readonly Recorded[], final: FinalState, say: Say): number {
   let wrong = 0;
   const positions = new Map<number, number>();

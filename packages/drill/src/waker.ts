@@ -1,6 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 
-/** Each line of input lists all processes that are now stopped. The pipe closes when its writer exits. */
+/**
+ * A shell script that waits for its stdin to close, as when the drill exits, and then resumes the pids on the last line
+ * that it read. Each line lists all processes that are paused.
+ */
 const untilAlone = 'while read -r line; do pids=$line; done; [ -z "$pids" ] || kill -CONT $pids';
 
 /**

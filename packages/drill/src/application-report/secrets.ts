@@ -1,4 +1,5 @@
-// Reports are passed around, and they quote the arguments, results and errors of an application's calls.
+// Redacts secrets from reports. People share reports, which quote the arguments, results and errors of an application's
+// calls.
 import { redactTokens } from '@kimberlite/base';
 
 const name = String.raw`(?:pass(?:word|wd|phrase|code)(?:[-_]?(?:hash|confirm(?:ation)?))?|secret|token|cookies?|authorization|credentials?|(?:api|access|private|secret)[-_]?key|otp|cvc|cvv|card[-_]?number|backup[-_]?codes?)`;

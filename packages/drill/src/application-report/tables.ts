@@ -1,4 +1,5 @@
-// What the terminal and the page say about an application, so that both say the same.
+// Builds the tables that describe an application's drill. The terminal report and the HTML page share them, so that
+// they agree.
 import type { UserCall } from '../application/record.ts';
 import { type ApplicationReport, type InvariantReport, unfinished } from './summary.ts';
 import { milliseconds, seconds, whole } from './units.ts';
@@ -210,7 +211,7 @@ function whenOf(
   return `It ${held}, and was first seen to fail at position ${position}, ${relation}.`;
 }
 
-/** One for each invariant that failed, the earliest first. */
+/** Returns an explanation for each invariant that failed, starting with the earliest failure. */
 export const explanationsOf = (application: ApplicationReport, faults: readonly FaultSpan[]): Explanation[] =>
   application.invariants.flatMap((invariant) => {
     const { name, place, violation } = invariant;

@@ -49,7 +49,10 @@ function explanationLines({ title, message, when, steps }: Explanation): string[
   return [`${title}: ${message}`, when, ...(steps.length === 0 ? [] : [stepsCaption, ...lines])];
 }
 
-/** The application's lines of a text report. No text of the application can end a line or drive the terminal. */
+/**
+ * Returns the application's part of the text report. Quoted application text cannot insert line breaks or terminal
+ * control codes.
+ */
 export function describeApplication(application: ApplicationReport, faults: readonly FaultSpan[]): string[] {
   const explanations = explanationsOf(application, faults);
   const omitted = explanations.length - explanationsMax;

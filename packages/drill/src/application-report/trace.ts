@@ -25,7 +25,10 @@ export interface Trace {
 /** The most related calls, and the most latest calls, in a trace. These limits keep it within one screen. */
 const relatedMax = 6;
 const latestMax = 3;
-/** A weaker match than this share of the best is usually a coincidence of small numbers. */
+/**
+ * A match must score at least this fraction of the best score. Weaker matches usually just share a small number by
+ * chance.
+ */
 const scoreShareMin = 0.7;
 
 /**
@@ -95,7 +98,8 @@ export function traceOf(
     atViolation.some((other) => other.input === call.input && overlap(other, call)),
   );
   const related = new Set([...relatedTo(message, before, textOf), ...races.slice(-relatedMax)]);
-  // Include each of these users' previous call, which is often the check that the write relied on.
+  // For each call at the violation and each racing call, also show the same user's previous call. It is often the check
+  // that the write relied on.
   const checks = [...atViolation, ...races.slice(-latestMax)].flatMap(
     ({ user, startedAt }) => before.findLast((call) => call.user === user && call.endedAt <= startedAt) ?? [],
   );

@@ -7,7 +7,7 @@ import { type LoadOptions, WorkloadProcess } from './workload-process.ts';
 
 /** The drill waits for this many answers for each user, before, during and after a fault. */
 const answersPerUser = 10;
-/** After this time, it continues with fewer. */
+/** How long to wait for `answersPerUser` answers before the drill continues with fewer. */
 const answersMsMax = 3000;
 /**
  * An application that answers no call for this long on a healthy cluster has not survived. It is twice a call's
@@ -121,7 +121,8 @@ export class ApplicationLoad {
     const { ended } = this.workload;
     const moduleError = ended.aborted ? (ended.reason as Error).message : this.idleError;
     const [summary, work] = [this.ledger.summary(), stage.work()];
-    // The mocks have ended with the process, so work that failed afterwards says nothing about the application.
+    // Ignore failed timers and actions if the workload's process has ended. Its mock servers ended with it, so the
+    // application may not be at fault.
     const problems = [moduleError ?? [], summary.problems, ended.aborted ? [] : work.problems].flat();
     return {
       ...summary,
@@ -135,7 +136,10 @@ export class ApplicationLoad {
     };
   }
 
-  /** Also closes a stage that is still opening, whose tenant would otherwise stay. */
+  /**
+   * Ends the workload's process and closes the stage. If the stage is still opening, waits for it, so that its tenant
+   * is not left behind.
+   */
   close(): Promise<void> {
     this.closing ??= this.workload.close().then(() =>
       this.opening?.then(

@@ -2,7 +2,7 @@
 import type { Holder } from './stage.ts';
 import type { InvariantResult, Standstill, UserCall } from './record.ts';
 
-/** The process's argument. */
+/** The settings of the workload's process, which it receives as JSON in a command-line argument. */
 export interface Settings {
   readonly file: string;
   /** What the drill's `performance.now()` counts from, on the clock of `monotonicMs`. */
@@ -15,8 +15,8 @@ export interface Settings {
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /**
- * The process writes the module's fault here, and ends. Unlike a message, that works from another thread and during an
- * exit.
+ * The file descriptor to which the workload's process writes a fatal error of the module. Unlike an IPC message, this
+ * write also works from a worker thread and during an exit.
  */
 export const faultDescriptor = 4;
 
@@ -78,7 +78,10 @@ interface Port {
   send(message: object, sent: () => void): unknown;
 }
 
-/** Answers the other side's calls with `own`. A call never settles if that side ends. */
+/**
+ * Opens two-way RPC over `port`: serves incoming calls with the methods of `own`, and returns a function that calls the
+ * other process. A call never settles if the other process ends.
+ */
 export function openChannel<Other extends Methods>(port: Port, own: Methods): Ask<Other> {
   const waiting = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();
   const send = (message: object): unknown => port.send(message, () => {});

@@ -12,7 +12,10 @@ import type {
 
 /** These bound the record, however long the drill runs. */
 export const kept = { recentCalls: 5000, failedCalls: 1000, routes: 200, codes: 50 } as const;
-/** The failed calls that show a function or route to be broken. Fewer may all be due to the drill's faults. */
+/**
+ * A function or route that never succeeded counts as broken after this many failed calls. Fewer failures could all be
+ * due to the drill's faults.
+ */
 const conclusiveCalls = 10;
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
@@ -42,12 +45,15 @@ export class Ledger {
   answered = 0;
   failed = 0;
   lastUnsuccessful: UserCall | null = null;
-  /** False while the users start: a sign-up does not show that the steps work. */
+  /**
+   * Whether the users have begun their steps. Earlier calls, such as sign-ups, do not count as evidence that the steps
+   * work.
+   */
   isStepping = false;
   private readonly steps = { ok: 0, writes: 0, writesOk: 0 };
   private readonly stepPlace: string;
   private readonly totals = new Map<string, Counts>();
-  /** The calls in which a query, mutation or route has thrown since it last answered. */
+  /** For each query, mutation or route, how many calls have thrown since it last answered, and the last of them. */
   private readonly throwing = new Map<string, { readonly calls: number; readonly last: UserCall }>();
   private readonly recent: UserCall[] = [];
   private readonly failedCalls: UserCall[] = [];

@@ -64,7 +64,10 @@ export interface LiveTotals {
   readonly wentBack: number;
   /** Followers whose last result differed from a fresh call's. */
   readonly stale: number;
-  /** False if the drill ended early, or if fresh calls differ from each other. */
+  /**
+   * Whether the final live results were compared with fresh calls. False if the drill ended early, or if fresh calls
+   * differ from each other.
+   */
   readonly wasCompared: boolean;
   readonly longestStandstill: Standstill | null;
 }
@@ -83,7 +86,7 @@ export interface InvariantResult {
   /** Its file and line. */
   readonly place: string;
   readonly isFinal: boolean;
-  /** 0 if it never ran. */
+  /** How many times the invariant was checked. */
   readonly checks: number;
   /** The last position, before any violation, at which it held. */
   readonly heldAt: number | null;
@@ -99,7 +102,7 @@ export interface InvariantRecord extends InvariantResult {
 }
 
 export interface ApplicationRecord {
-  /** Relative to the project. */
+  /** The path of the workload module, relative to the project. */
   readonly file: string;
   readonly release: string;
   readonly users: number;

@@ -24,7 +24,10 @@ export interface ServedModule {
   readonly audience: string | undefined;
   /** Whether the cluster refuses callers without a token in a new tenant. */
   readonly refusesVisitors: boolean;
-  /** The `Host` header of the users' requests, if the application does not know the site by the endpoints' names. */
+  /**
+   * The `Host` header to send with the users' requests. Set it if the application expects a host name other than the
+   * endpoints'.
+   */
   readonly host?: string | undefined;
   /** Whether the nodes verify the signatures of tokens. */
   readonly verifiesTokens: boolean;
@@ -38,9 +41,12 @@ export interface DrillProject {
   readonly directory: string;
   /** The arguments of `kimberlite deploy`, such as the module and `--include`. */
   readonly deployArguments: readonly string[];
-  /** Set for a running cluster. */
+  /** The module that is already deployed. It is set only when the drill uses an existing cluster. */
   readonly served?: ServedModule;
-  /** Signs a token. Without a key it uses a new one, which a cluster without authentication believes. */
+  /**
+   * Signs a token. If `key` is undefined it generates a key, because a cluster without authentication accepts any
+   * signature.
+   */
   sign(key: string | undefined, grant: Holder & { readonly tenantId: number; readonly audience?: string }): string;
 }
 
@@ -48,9 +54,12 @@ export interface DrillProject {
 export interface ApplicationStage {
   readonly tenantId: number;
   readonly release: string;
-  /** Only a scratch cluster takes the workload's variables, and forces repeats. */
+  /**
+   * Whether the drill created the cluster. Only then does it set the workload's environment variables and force actions
+   * to run again.
+   */
   readonly isScratch: boolean;
-  /** One for each current node. With `http` in place of `ws`, each also serves the routes and the site. */
+  /** The WebSocket URL of each current node. With `http` in place of `ws`, each also serves the routes and the site. */
   readonly endpoints: readonly string[];
   /** An admin's token, and the CA. */
   readonly access: {
@@ -59,9 +68,9 @@ export interface ApplicationStage {
   };
   /** Every HTTP request must have these headers, or it would reach the tenant of real users. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Set if the tenant is closed to visitors. A user who has not signed in then sends this token. */
+  /** Returns the token that a user sends before signing in. Undefined if the tenant accepts callers without a token. */
   readonly visitorToken: (() => string) | undefined;
-  /** Rejects with advice if the drill has no signing key. */
+  /** Signs a token for `holder`. Rejects with advice if the drill has no signing key. */
   token(holder: Holder): Promise<string>;
   /** Waits for the timers and started actions that are due. Call it after the users have stopped. */
   settle(): Promise<void>;
@@ -77,16 +86,16 @@ export interface WorkTotals {
   readonly name: string;
   readonly finished: number;
   /**
-   * Whether more may have finished. On a running cluster, an action that starts and succeeds between two polls leaves
-   * no trace.
+   * Whether `finished` may be too low. On a running cluster, an action that starts and succeeds between two polls
+   * leaves no trace.
    */
   readonly isLowerBound: boolean;
   readonly failed: number;
   /** Overdue, or still retrying, when the drill stopped waiting. */
   readonly stuck: number;
-  /** Gone before finishing, although the release cancels nothing. */
+  /** How many disappeared before finishing, although the application's code never cancels work. */
   readonly lost: number;
-  /** Gone before finishing, in a release that may have cancelled them. */
+  /** How many disappeared before finishing, in an application whose code can cancel work. */
   readonly cancelled: number;
   /** Not due until after the drill. */
   readonly later: number;

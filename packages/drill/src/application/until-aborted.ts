@@ -1,4 +1,7 @@
-/** Rejects as soon as the signal fires. `work` then ends by itself, because what it waits for is closed. */
+/**
+ * Waits for `work`, but rejects as soon as the signal fires. It does not cancel `work`, which ends when the caller
+ * closes the resources that it waits on.
+ */
 export async function untilAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;
   let stop = (): void => {};

@@ -22,7 +22,7 @@ import {
 import { type InvariantResult, WorkloadError } from './record.ts';
 
 export interface LoadOptions {
-  /** The module runs here, and errors name its files from here. */
+  /** The module's working directory. File paths in errors are relative to it. */
   readonly directory: string;
   readonly signal?: AbortSignal | undefined;
   /** How long the module's code may compute, or wait for anything but the cluster. @default 30000 */
@@ -61,7 +61,8 @@ export class WorkloadProcess {
   private constructor(file: string, { directory, signal, hangMs = 30_000 }: LoadOptions) {
     const settings: Settings = { file, hangMs, originMs: monotonicMs() - performance.now() };
     const prefixes = [realpathSync(directory), resolve(directory)].filter((path) => path !== sep);
-    // The packages are siblings in the tarball and in a checkout.
+    // This relative path works in both the npm tarball and a checkout, because `cli` and `drill` are sibling
+    // directories in each.
     const program = fileURLToPath(new URL('../../../cli/dist/bundle/workload-process.js', import.meta.url));
     const child = fork(program, [JSON.stringify(settings)], {
       cwd: directory,
@@ -101,7 +102,10 @@ export class WorkloadProcess {
     this.record = record;
   }
 
-  /** Checks each invariant once, and writes nothing. The final ones do not run. Check one tenant at a time. */
+  /**
+   * Checks each invariant once, and writes nothing. It skips final invariants, which need only hold at the end of a
+   * drill. Check one tenant at a time.
+   */
   checkInvariants(tenant: TenantAccess): Promise<InvariantResult[]> {
     this.attach(tenant);
     return this.ask('checkOnce');

@@ -20,8 +20,8 @@ export interface ApplicationFlags {
 }
 
 /**
- * Calls a second of the drill's own load. It leaves the processors to the application, and measures a gap to about 10
- * ms.
+ * The calls per second of the drill's own load while an application runs. This rate leaves most of the CPU to the
+ * application, but still measures a gap in writes to about 10 ms.
  */
 export const rateBesideApplication = 200;
 /**

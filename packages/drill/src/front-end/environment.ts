@@ -12,9 +12,9 @@ export interface DrillEnvironment {
   readonly version: string;
   /** The running cluster that `--endpoints` selects, or undefined for a new cluster. */
   readonly endpoints: (ClusterAccess & { readonly urls: readonly string[] }) | undefined;
-  /** Set if the drill reaches that cluster's hosts over ssh. */
+  /** Access to the running cluster's hosts over ssh, if the drill has it. */
   readonly hosts?: DrillHosts | undefined;
   readonly handOver: HandOver;
-  /** Set if `--workload` names a module. */
+  /** The application under test. It is set if `--workload` names a module. */
   readonly project?: DrillProject | undefined;
 }

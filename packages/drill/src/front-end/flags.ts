@@ -92,7 +92,8 @@ export function chooseScenarios(given: string | undefined, flags: DrillFlags): r
   );
   if (flags.hostsDirectory === undefined) checkCluster(flags);
   else checkHosts(flags);
-  // A running cluster gets only a fault that the operator has named.
+  // Use a default scenario only on a scratch cluster. An existing cluster must never get a fault that the operator did
+  // not name.
   const hasDefault = hasApplication(flags) && flags.endpoints === undefined && flags.all !== true;
   const scenario = given ?? (hasDefault ? applicationScenario : undefined);
   const names = flags.all === true ? allScenarios(scenario, flags) : [oneScenario(scenario, flags)];
@@ -120,7 +121,8 @@ export function chooseScenarios(given: string | undefined, flags: DrillFlags): r
 }
 
 /**
- * The scenarios that this host can run. `--all` skips another with a note; one that was asked for by name is an error.
+ * Returns the chosen scenarios that this host can run. A scenario that cannot run is skipped with a note under `--all`,
+ * and is an error if the user named it.
  */
 export async function runnableScenarios(
   chosen: readonly DrillName[],
@@ -141,7 +143,7 @@ export async function runnableScenarios(
   return names.filter((name) => name !== 'power-cut');
 }
 
-/** Undefined if the load is unlimited. */
+/** The load's rate limit in calls per second, or undefined if it is unlimited. */
 export function rateOf(scenario: string, flags: DrillFlags): number | undefined {
   if (flags.rate !== undefined) return flags.rate;
   if (hasApplication(flags)) return rateBesideApplication;

@@ -22,7 +22,7 @@ export class ReportFile {
     this.path = path;
     this.settings = [['Started', `${new Date().toISOString().slice(0, 19).replace('T', ' ')} UTC`], ...settings];
     try {
-      // The drill would create the directory of --out only later.
+      // Create the --out directory now if the report goes there, because this check runs before the drill creates it.
       if (out === dirname(path)) mkdirSync(out, { recursive: true });
       const isNew = !existsSync(this.path);
       closeSync(openSync(this.path, 'a'));

@@ -115,7 +115,8 @@ async function attempt(
   const about = aboutOf(name, run.flags);
   try {
     const { report, timeline, kept } = await runOne(name, run);
-    // The verdict itself is qualified where it could be mistaken for one on the user's cluster.
+    // Add "on a scratch cluster" to the verdict if KIMBERLITE_ENDPOINTS was ignored. The user could otherwise take it
+    // for a verdict on their own cluster.
     const where = tested.cluster === 'scratch' && tested.ignoredEndpoints ? 'on a scratch cluster' : undefined;
     const text = `${describeReport(report, where)}\n${describeTested(tested)}`;
     onVerdict(text, report.verdict === 'pass');

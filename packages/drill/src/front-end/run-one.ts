@@ -24,7 +24,7 @@ export interface DrillRun extends Pick<DrillEnvironment, 'bin' | 'endpoints' | '
   readonly from: string | undefined;
   readonly application: DrillApplication | undefined;
   readonly signal: AbortSignal;
-  /** Ends `observe` with a verdict. */
+  /** When this signal fires, the `observe` scenario stops watching and reports its verdict. */
   readonly finish: AbortSignal;
   readonly onProgress: (text: string) => void;
 }

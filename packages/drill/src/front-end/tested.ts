@@ -23,7 +23,10 @@ export type Tested =
 export const nodesFor = (name: DrillName, { nodes = 3 }: DrillFlags): number =>
   Math.max(nodes, isScenario(name) ? scenarios[name].nodesMin : 3);
 
-/** Only a flag selects a running cluster: a variable left in a shell must never cause faults in production. */
+/**
+ * Whether KIMBERLITE_ENDPOINTS is set but ignored. Only a flag selects a running cluster, because a variable left in a
+ * shell must never cause faults in production.
+ */
 export const ignoresEndpoints = ({ env }: DrillEnvironment, flags: DrillFlags): boolean =>
   flags.endpoints === undefined && Boolean(env['KIMBERLITE_ENDPOINTS']?.trim());
 

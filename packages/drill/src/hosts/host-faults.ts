@@ -26,7 +26,8 @@ import { type HostScenario, type HostScenarioName, hostScenarios, minorityOf, ta
 /** Time for a node to start and catch up. */
 const recoverMsMax = 300_000;
 /**
- * The attempts at preparing a fault. The primary may change during one, as when the role returns to its preferred zone.
+ * The most attempts to prepare a fault on the hosts. An attempt is repeated if the primary changes meanwhile, as when
+ * the role returns to its preferred zone.
  */
 const armingsMax = 5;
 
@@ -77,7 +78,10 @@ export class HostFaults implements CustomScenario {
     return { kind: this.name, measuresRepair: true, ...injected };
   };
 
-  /** Ends the fault of a round that has failed or was aborted. A host that does not answer ends its own. */
+  /**
+   * Ends the fault of a round that has failed or was aborted. Errors are ignored, because an unreachable host undoes
+   * the fault itself after a timeout.
+   */
   async end(): Promise<void> {
     await Promise.allSettled([this.armed?.end()]);
   }
@@ -93,7 +97,8 @@ export class HostFaults implements CustomScenario {
       dropped = await armed.end();
       await awaitHealth(this.hosts, 'after the fault', stage);
     };
-    // Undo an outage here. The round would wait for writes before its repair, and an outage allows none.
+    // If the fault leaves no majority, undo it now. The round waits for acknowledged writes before it calls `repair`,
+    // and none could succeed.
     if (isOutage) await undo();
     const evidence = async () => `on ${struck.hostNames}, ${await this.evidence(stage, struck, isOutage, dropped)}`;
     return { replicas, at, repair: isOutage ? async () => {} : undo, evidence };
@@ -144,7 +149,8 @@ export class HostFaults implements CustomScenario {
   }
 
   /**
-   * Arming takes several round trips of ssh, so the last check of the cluster and the fault's start time come after it.
+   * Prepares the fault on the chosen hosts, then triggers it. Preparing takes several ssh round trips, so the cluster
+   * is checked again, and the start time is taken, only afterwards.
    */
   private async strike(stage: Stage, choose: (primary: number) => readonly DrillNode[]): Promise<Struck> {
     const { hosts } = this;

@@ -3,7 +3,10 @@ import type { ScenarioName } from '../scenario-table.ts';
 
 export interface HostScenario {
   readonly fault: HostFault;
-  /** Chooses from the primary and its successors, in that order. */
+  /**
+   * Chooses the nodes that get the fault. `nodes` lists the primary first, then the backups in the order in which they
+   * would succeed it.
+   */
   readonly targets: (nodes: readonly DrillNode[]) => readonly DrillNode[];
   /** Whether each node gets the fault in turn, the primary last. */
   readonly isRolling?: true;
@@ -71,8 +74,8 @@ export const targetsOf = (name: HostScenarioName, nodes: readonly DrillNode[], r
   ]);
 
 /**
- * The nodes that the scenario can take away together, if those leave no majority. Each node may be the primary in some
- * round.
+ * Returns a set of nodes that the scenario could disable together and whose loss leaves no majority, or undefined if
+ * there is none. It tries each node as the primary.
  */
 export const outageOf = (name: HostScenarioName, nodes: readonly DrillNode[]): readonly DrillNode[] | undefined =>
   nodes.map(({ replica }) => targetsOf(name, nodes, replica)).find(({ length }) => length > minorityOf(nodes.length));

@@ -6,7 +6,7 @@ import { accountsCount, balanceOfAll } from './transfers.ts';
 /** Position of the last write of each row, by table and key. */
 export type Versions = ReadonlyMap<string, number>;
 
-/** Every table of the drill has one key column, by one of these names. */
+/** Identifies a row by its table and key. Every table of the drill has a single key column, named `id` or `name`. */
 export function rowName(table: string, row: Readonly<Record<string, unknown>>): string {
   return `${table} ${String(row['id'] ?? row['name'])}`;
 }
@@ -58,7 +58,10 @@ export class ChangeChecker {
     return fresh;
   }
 
-  /** `versions` holds the final row versions of these tables only. */
+  /**
+   * Checks that the watcher saw every acknowledged write and each row's final version. `versions` covers only the
+   * tables in `tables`.
+   */
   end(history: readonly Recorded[], versions: Versions, tables: ReadonlySet<string>): void {
     for (const { kind, outcome, key, value, position } of history) {
       if (kind === 'read' || outcome !== 'ok' || position === undefined) continue;

@@ -11,7 +11,7 @@ export interface KindVerdict {
   readonly problems: readonly string[];
 }
 
-/** Few enough that violations of every kind fit in one report. */
+/** The most violations that are described for each feature, so that all features fit in one report. */
 const problemsMax = 4;
 
 /** Violations of one kind. All are counted, and the first few are described. */

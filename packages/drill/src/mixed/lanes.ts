@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** The pause between two iterations of a lane. It keeps the load low enough for a small machine. */
+/** The pause between two iterations of each loop. It keeps the load low enough for a small machine. */
 const pauseMs = 5;
 
 /** Loops that run concurrently from `start` to `stop`. Errors are ignored: each iteration records its own result. */

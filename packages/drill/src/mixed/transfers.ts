@@ -129,7 +129,10 @@ export class Transfers {
     }
   }
 
-  /** Reads the sum by the paths that bypass the rows or the primary. */
+  /**
+   * Checks the total balance in two ways: with a local read, which need not involve the primary, and with an aggregate
+   * query.
+   */
   private async addUp(): Promise<void> {
     const accounts = this.tenant.table('accounts');
     const old = await accounts.query({}, { consistency: 'local' });

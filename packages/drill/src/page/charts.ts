@@ -154,7 +154,7 @@ ${lines.map(({ style, values }) => html`<path class="line ${style}" d="${lineOf(
 </svg></div>${timeAxis(timeline)}</figure>`;
 }
 
-/** A row of marks. One without space for its label is named only in its tooltip. */
+/** Draws a row of event marks on the time axis. A mark without space for its label is named only in its tooltip. */
 function markRow(name: string, marks: readonly { left: number; right: number; label: string; about: string }[]): Html {
   let labelledAt = Number.NEGATIVE_INFINITY;
   const drawn = marks.map(({ left, right, label, about }, index) => {

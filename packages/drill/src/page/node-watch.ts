@@ -40,13 +40,16 @@ export function stateOf({ status, role, health }: Pick<StatusRow, 'status' | 'ro
 
 const askEveryMs = 50;
 const answerMsMax = 1_000;
-/** A node that no probe has heard for this long is asked through the cluster, which opens new connections. */
+/**
+ * If no probe has had an answer from a node for this long, its status is requested through `cluster.statuses()`, which
+ * opens new connections.
+ */
 const silenceMs = 300;
 
 interface Sighting {
   readonly at: number;
   readonly pid: number;
-  /** When the first unanswered request since then was sent. */
+  /** When the first unanswered status request since the node's last answer was sent. */
   silentSince?: number;
 }
 
@@ -55,9 +58,9 @@ interface Sighting {
  * only for nodes that those do not reach: nodes that are down, new, or behind a balancer.
  */
 export class NodeWatch {
-  /** Ordered by time for each replica. */
+  /** The nodes' state changes, in time order for each replica. */
   readonly changes: NodeChange[] = [];
-  /** Excludes the view in which the watch began. */
+  /** The new views that were seen, without the view in which the watch began. */
   readonly views: ViewChange[] = [];
   private readonly stage: Pick<Stage, 'cluster' | 'probes'>;
   private readonly sightings = new Map<number, Sighting>();

@@ -22,7 +22,10 @@ export interface Measured {
   readonly timeline: Timeline | null;
 }
 
-/** Attaches to one drill as its observer, and afterwards adds the objective and the timeline to its report. */
+/**
+ * Attaches to one drill as its observer, and afterwards adds the result of the `maxGapMs` check and the timeline to its
+ * report.
+ */
 export class Recorder {
   private readonly options: MeasureOptions & Pick<RoundsOptions, 'observe' | 'application'>;
   private stage: Stage | null = null;

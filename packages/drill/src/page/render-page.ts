@@ -34,7 +34,7 @@ export interface Page {
   readonly sections: readonly Section[];
 }
 
-/** Of more faults than this, the page shows those with the longest gaps. */
+/** The most faults that the page lists. If there are more, it shows those with the longest write gaps. */
 export const faultsShownMax = 100;
 
 /** The page has no script and loads nothing. */

@@ -50,7 +50,10 @@ export interface Timeline extends Span {
 /** The most intervals in a timeline. Each is about four pixels wide on a desktop, and one on a phone. */
 export const bucketsMax = 240;
 const bucketMsMin = 50;
-/** A bucket with less load than this has too few calls for a rate. */
+/**
+ * The load must have run for at least this fraction of a time bucket. Otherwise the bucket is shown as paused, because
+ * it has too few calls for a meaningful rate.
+ */
 const loadedShareMin = 0.25;
 
 /** The smallest of 1, 2 and 5 times a power of ten that is at least `value`. */
@@ -118,7 +121,10 @@ function rateOf(latenciesMs: readonly number[], seconds: number): CallRate {
   return { perSecond: sorted.length / seconds, latencyMs };
 }
 
-/** Within a bucket, trouble takes precedence over a healthy state, so that a short outage stays visible. */
+/**
+ * Returns each node's state in each time bucket. An unhealthy state wins over a healthy one in the same bucket, so that
+ * a short outage stays visible.
+ */
 function nodesOf(changes: readonly NodeChange[], { from, to, count, indexOf }: Grid): Timeline['nodes'] {
   const lanes = new Map<number, (NodeState | null)[]>();
   for (const span of stateSpans(changes, to)) {

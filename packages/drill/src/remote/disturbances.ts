@@ -15,9 +15,12 @@ export interface Seen {
   readonly writtenAt: readonly number[];
 }
 
-/** A shorter write gap alone could be a slow sync or a garbage collection. */
+/**
+ * The shortest write gap that counts as a disturbance by itself. A shorter gap could be just a slow fsync or a garbage
+ * collection.
+ */
 export const stallMsMin = 1_000;
-/** Disturbances with less quiet between them count as one fault. */
+/** Disturbances that are less than this far apart count as one fault. */
 const quietMsMin = 2_000;
 const textsMax = 8;
 

@@ -49,7 +49,7 @@ export class Observation {
   readonly name = 'observe';
   private readonly options: ObserveOptions;
   private readonly recorder: Recorder;
-  /** What each round covered. A round that fails has one too, unlike in the round runner's report. */
+  /** The time span of each round. It includes a round that failed, which the report of `drillCluster` omits. */
   private readonly windows: Span[] = [];
   private readonly problems: string[] = [];
   private readonly announced = { changes: 0, views: 0 };
@@ -125,7 +125,7 @@ export class Observation {
     } finally {
       if (repairCommand !== undefined) await this.repair(repairCommand, variables);
     }
-    // Another round would add a second fault to one that was not undone.
+    // Stop if the repair failed, because another round would add a second fault to the first.
     if (this.problems.length > 0) throw new Error('the cluster may still have the fault; check `kimberlite status`');
     if (!this.isFull(stage)) await this.healthy(stage, 'after the fault');
     if (this.isFull(stage)) {

@@ -67,10 +67,13 @@ export class RemoteCluster implements StruckCluster {
     throw new Error('a drill cannot restart the nodes of a remote cluster');
   }
 
-  /** Holds no connection between calls. */
+  /** There is nothing to close, because no connection stays open between calls. */
   async close(): Promise<void> {}
 
-  /** Each survey opens a connection to every node, so it is repeated less often than on a local cluster. */
+  /**
+   * Options for polling the nodes' statuses. It polls less often than on a local cluster, because each poll opens a
+   * connection to every node.
+   */
   private waitOptions(timeoutMs: number): { timeoutMs: number; everyMs: number; signal?: AbortSignal } {
     const { signal } = this.options;
     return { timeoutMs, everyMs: 100, ...(signal && { signal }) };

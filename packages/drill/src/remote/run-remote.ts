@@ -11,10 +11,16 @@ import { type CustomScenario, drillCluster } from '../scenario.ts';
 import { Observation, type ObserveOptions } from './observation.ts';
 import { RemoteCluster } from './remote-cluster.ts';
 
-/** Calls a second. It leaves a production cluster most of its capacity, and measures a gap to about 3 ms. */
+/**
+ * The default load on a remote cluster, in calls per second. It leaves a production cluster most of its capacity, and
+ * measures a gap in writes to about 3 ms.
+ */
 export const remoteRateDefault = 500;
 
-/** Under a rate limit, the load runs for about three seconds before and after each fault. */
+/**
+ * How many acknowledged reads and writes to wait for before and after each fault. A rate limit lowers the number, so
+ * that each wait takes at most about three seconds.
+ */
 export const acknowledgedAtRate = (rate: number | undefined): number =>
   Math.min(acknowledgedMinDefault, rate ?? acknowledgedMinDefault);
 
@@ -45,7 +51,8 @@ export function runDrillOnRemote(scenario: CustomScenario, given: RunningDrillOp
 /** Runs load and checks while the operator or a command causes faults. `rounds` needs a command, and defaults to 1. */
 export function observeCluster(given: RunningDrillOptions & ObserveOptions): Promise<RunningDrillResult> {
   const isManual = given.command === undefined;
-  // The observation reports its own progress: the round runner knows only rounds.
+  // Do not pass `onProgress` to the round runner, which would report only whole rounds. `Observation` reports each
+  // event as it sees it.
   const { onProgress: _, ...options } = withDefaults({ ...given, rounds: isManual ? 1 : (given.rounds ?? 1) });
   const recorder = new Recorder(options);
   const observation = new Observation(given, recorder);

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** Long enough to reboot a machine. */
+/** The default timeout of an operator's command. It is long enough to reboot a machine. */
 const commandMsDefault = 600_000;
 
 export interface ShellOptions {

@@ -8,7 +8,9 @@ import { waitFor } from '../wait.ts';
 /** Asks the primary to hand over. Resolves to null if it agreed, and otherwise to the reason. */
 export type HandOver = (endpoints: readonly string[], access: ClusterAccess) => Promise<string | null>;
 
-/** Far above a view change on a loaded machine. */
+/**
+ * How long to wait for the new primary by default. It is far longer than a view change takes, even on a loaded machine.
+ */
 const takeOverMsDefault = 30_000;
 
 /** Moves the primary role to the next node, as `kimberlite transfer` does. */

@@ -4,7 +4,10 @@ import { createServer, type Server } from 'node:net';
 /** Ports come in blocks, below the range that the system uses for outgoing connections. */
 const firstPort = 12_000;
 const blocks = 600;
-/** A block has room for the client, peer and admin ports of nine nodes. Its last port marks it as taken. */
+/**
+ * A block has room for the client, peer and admin ports of nine nodes. A process reserves the block by listening on its
+ * last port.
+ */
 const blockPorts = 30;
 
 function listenOn(port: number): Promise<Server | null> {

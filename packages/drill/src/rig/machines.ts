@@ -3,7 +3,10 @@ import { resolve } from 'node:path';
 import { writeAtomically } from '@kimberlite/tooling';
 import { type Hit, type MachineFaults, preloadSource } from './preload.ts';
 
-/** Controls the clock and the disk of each node that is started with `environment`, and of no other process. */
+/**
+ * Injects clock and disk faults into nodes. Only processes that are started with the variables from `environment()` are
+ * affected.
+ */
 export class Machines {
   private readonly directory: string;
   private readonly inherited: NodeJS.ProcessEnv;
@@ -27,7 +30,7 @@ export class Machines {
     writeAtomically(this.file(replica, 'json'), JSON.stringify(faults), { sync: 'none' });
   }
 
-  /** Returns a function that tells how many such calls the node has made since this call. */
+  /** Returns a counter of the node's file system calls that meet the fault `hit` from now on. */
   meter(replica: number, hit: Hit): () => number {
     const total = (): number => readFileSync(this.file(replica, 'hits'), 'utf8').split(`${hit}\n`).length - 1;
     const start = total();

@@ -14,7 +14,7 @@ export interface MachineFaults {
   readonly capacityBytes?: number;
 }
 
-/** A call that the preload has changed. */
+/** The ways in which the preloaded script can delay or fail a file system call. */
 export type Hit = 'delayed-sync' | 'delayed-read' | 'failed-sync' | 'no-space';
 
 export interface PreloadFiles {

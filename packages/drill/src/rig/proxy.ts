@@ -47,7 +47,7 @@ class Stream {
   private readonly path: Path;
   private readonly source: Socket;
   private readonly target: Socket;
-  /** A chunk without bytes is the source's close. */
+  /** The chunks that await delivery. An entry whose `bytes` is null means that the source has closed. */
   private readonly queue: { readonly bytes: Buffer | null; readonly dueAt: number }[] = [];
   private queuedBytes = 0;
   private timer: NodeJS.Timeout | undefined;
@@ -127,7 +127,7 @@ export class TcpProxy {
 
   private track(socket: Socket, among: Set<Socket>): void {
     among.add(socket);
-    // The close that follows an error is passed on.
+    // Ignore socket errors. A `close` event follows each error, and the proxy forwards the close to the other end.
     socket.on('error', () => {});
     socket.once('close', () => among.delete(socket));
   }

@@ -31,7 +31,7 @@ export async function withRestoredCluster<T>(
   const nodes = hosts.map((_, replica): ChildProcess => {
     const log = openSync(join(out, `node-${replica}.log`), 'a');
     const args = [bin, 'start', '--config', join(out, `node-${replica}.yaml`)];
-    // A node stops when its channel closes, so none outlives the drill.
+    // Give the node an IPC channel. A node stops when that channel closes, so it cannot outlive the drill.
     const child = spawn(process.execPath, args, { stdio: ['ignore', log, log, 'ipc'], env: nodeEnvironment() });
     closeSync(log);
     return child;

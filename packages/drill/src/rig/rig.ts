@@ -26,19 +26,22 @@ export interface Sizes {
 export interface Setup extends Pick<Sizes, 'dataBytes'> {
   /** The connections that pass through the rig's `network`. */
   readonly proxies?: 'peers' | 'clients';
-  /** Whether the nodes load the preload that the rig's `machines` control. */
+  /** Whether the nodes preload the script through which `Rig.machines` injects clock and disk faults. */
   readonly preload?: boolean;
-  /** Whether the nodes start with the build `from`. */
+  /** Whether the nodes start with the older build that `--from` names. */
   readonly startsOlder?: boolean;
   /** Whether the cluster has TLS and tokens, also without `--secure`. */
   readonly secure?: boolean;
-  /** Whether the rig has a `partner`. */
+  /** Whether to create a second cluster, `Rig.partner`, to which a tenant can move. */
   readonly hasPartner?: boolean;
   /** Whether each data directory is one of the rig's `volumes`, which needs root. */
   readonly hasVolumes?: boolean;
   /** The JavaScript of the nodes' module of functions. */
   readonly functions?: string | ((bin: string) => Promise<string>);
-  /** Returns the nodes' `isolated` environment, and may write files for it into the cluster's directory. */
+  /**
+   * Returns the environment that the nodes get in place of this process's. It may also write files into the cluster's
+   * directory.
+   */
   readonly isolate?: (directory: string) => NodeJS.ProcessEnv;
   readonly signsTokens?: boolean;
   readonly settings?: ProcessClusterOptions['settings'];
@@ -69,11 +72,15 @@ type Parts = Pick<Rig, 'cluster' | 'partner' | 'network' | 'machines' | 'volumes
 /** A cluster that the drill owns, with the means to inject faults from outside its nodes. */
 export class Rig {
   readonly cluster: ProcessCluster;
-  /** A second cluster of the same size and fleet. */
+  /**
+   * A second cluster of the same size, CA and signing key, for moving tenants. Null unless the scenario asks for it.
+   */
   readonly partner: ProcessCluster | null;
   readonly network: Network;
   readonly machines: Machines;
-  /** By replica. Empty unless the scenario asks for them. */
+  /**
+   * The file system that holds each node's data directory, indexed by replica. Empty unless the scenario asks for them.
+   */
   readonly volumes: readonly Volume[];
   readonly bin: string;
   /** The build that the nodes started with, if that is not `bin`. */

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 /** The size of a file's header, and the alignment of prepares. */
 const blockBytes = 4_096;
-/** A prepare follows its 64-byte frame and is longer than this offset. */
+/** An offset from the start of a log entry that always falls inside its prepare, past the 64-byte frame before it. */
 const insidePrepare = 80;
 const packFrameBytes = 12;
 

@@ -21,7 +21,10 @@ const settings: Readonly<Record<FileSystem, { readonly make: readonly string[]; 
   btrfs: { make: [], mount: 'loop,commit=300' },
 };
 
-/** Well above a node's disk reserve. Only written blocks take up space. */
+/**
+ * The smallest volume size, which is well above the free space that a node reserves. The image is sparse, so only
+ * written blocks take up space.
+ */
 export const volumeBytesMin = 8 * 2 ** 30;
 
 /** Time for a file system that nothing uses to stop writing, on a loaded machine. */
@@ -90,7 +93,8 @@ export class Volume {
   /** Unmounts the volume. Its image stays. */
   async close(): Promise<void> {
     this.isClosed = true;
-    // An interrupted drill may be in the middle of a cut, which would mount the volume again.
+    // Wait for a `cutPower` that is still running, as after an abort. It would otherwise mount the volume again after
+    // this unmount.
     await this.cutting.catch(() => {});
     if (this.isMounted) await this.unmount('--lazy');
     this.cleaner.kill();
@@ -100,7 +104,8 @@ export class Volume {
     const copy = `${this.image}.cut`;
     const device = basename(await run('findmnt', '--noheadings', '--output', 'SOURCE', '--mountpoint', this.path));
     const counters = (): Promise<string> => readFile(`/sys/block/${device}/stat`, 'utf8');
-    // A copy during which the device was written mixes two moments, which no power cut does. Such a copy is repeated.
+    // Repeat the copy if the device's I/O counters changed meanwhile. Such a copy could mix blocks from different
+    // moments, which a real power cut cannot do.
     const copyAtRest = async (): Promise<true | undefined> => {
       const before = await counters();
       await run('cp', '--sparse=always', this.image, copy);

@@ -23,7 +23,7 @@ export const reconnectStorm: RiggedInject = async (stage) => {
   const at = performance.now();
   const stop = repeat(rig, stormsMin, async () => {
     const writes = writeAll();
-    // The first reply shows that the writes are under way.
+    // Wait for the reply to one more write, so that `writes` are under way when the connections drop.
     await insertRecorded(stage, crowd[0] ?? (await rig.connect()));
     const droppedAt = performance.now();
     seen.dropped += rig.network.dropClients();
@@ -52,7 +52,8 @@ const burstsMin = 3;
 /** Bursts stop after this many once a request has been refused. That bounds the history, which is checked in memory. */
 const burstsMax = 8;
 /**
- * A cluster may drain its queue as fast as one process fills it. Each burst without a refusal slows its syncs by this.
+ * After each burst in which no request was refused, the nodes' fsyncs are delayed by this much more. Without a delay,
+ * the cluster may drain its queue as fast as the drill fills it.
  */
 const syncDelayStepMs = 200;
 

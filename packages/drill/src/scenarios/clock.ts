@@ -27,7 +27,10 @@ async function shiftClock(stage: RiggedStage, replica: number, clockShiftMs: num
   };
 }
 
-/** Fails the drill if the wrong clock has reached log time, where it would end leases early. */
+/**
+ * Fails the drill if a new write's timestamp is far from the real time. One node's wrong clock must not move the log's
+ * timestamps, because leases would end early.
+ */
 async function checkLogTime(stage: RiggedStage): Promise<void> {
   const { timestamp } = await (await scratchTable(stage)).upsert({ id: 0, text: '' });
   const offMs = Math.round(timestamp / 1000 - Date.now());

@@ -38,7 +38,10 @@ export const slowDisk: RiggedInject = async (stage) => {
   return { replicas: [primary], at, repair, evidence };
 };
 
-/** Only one sync fails, so a node that retried it and trusted the result would keep running and fail the drill. */
+/**
+ * Fails a single fsync on the primary, which must then stop. Later fsyncs succeed, so a node that wrongly retried and
+ * trusted the result would keep running, and fail the drill.
+ */
 export const failedSync: RiggedInject = async (stage) => {
   const { cluster, machines } = stage.rig;
   const before = await answering(stage);
@@ -77,7 +80,10 @@ async function freshCheckpoint(stage: RiggedStage, dataDir: string): Promise<str
  */
 const settleMs = 1_500;
 
-/** Flips a bit in the log, a pack and a checkpoint. The node notices the last write, and scrubs all its files. */
+/**
+ * Flips a bit in the primary's log, a pack and a checkpoint. The node notices that another process has modified the
+ * checkpoint, and scrubs all its files.
+ */
 export const bitRot: RiggedInject = async (stage) => {
   const { cluster } = stage.rig;
   const before = await answering(stage);

@@ -7,7 +7,7 @@ import { caughtUp, type RiggedInject, type RiggedStage, scratchTable } from './r
 // them.
 
 const ballast = 'x'.repeat(250_000);
-/** Overwrites of one row between two looks at the node. */
+/** How many large writes to send between two checks of whether the node reports a full disk. */
 const ballastWrites = 4;
 
 /**
@@ -16,11 +16,14 @@ const ballastWrites = 4;
  */
 const tenantId = 1_000_001;
 /**
- * Each volume is this much larger than the fullest data directory. The rows then take well over the space that stays
- * free.
+ * Each volume is this much larger than the fullest data directory. The inserted rows then take much more space than the
+ * node keeps in reserve.
  */
 const addedBytes = 640 * 2 ** 20;
-/** Neighbouring rows are of different kinds, so deleting one kind changes nearly every leaf. */
+/**
+ * Rows cycle through `all` values of the `kind` column, and the rows of `deleted` of these values are deleted later.
+ * The deletions are thus scattered over nearly every leaf of the table's tree.
+ */
 const kinds = { all: 4, deleted: 2 } as const;
 const rowsPerInsert = 400;
 const text = 'x'.repeat(2_000);
@@ -41,8 +44,8 @@ const unlessFull = (write: Promise<unknown>): Promise<boolean> =>
   );
 
 /**
- * Returns the evidence. The log allocates its files ahead, so a full disk matters only once large writes have used
- * those up.
+ * Fills the primary's disk, and returns a description of the effect. Log files are preallocated, so it sends large
+ * writes until the node needs more space.
  */
 async function fillPrimary(stage: RiggedStage, primary: number): Promise<string> {
   const { cluster, machines } = stage.rig;
@@ -51,7 +54,7 @@ async function fillPrimary(stage: RiggedStage, primary: number): Promise<string>
   const table = await scratchTable(stage);
   const write = () => table.upsert({ id: 0, text: ballast });
   await awaitSign(stage, `node ${primary} to report a full disk`, async () => {
-    // The node refuses writes once it is full.
+    // Ignore failed writes, because the node refuses them once its disk is full.
     await Promise.allSettled(Array.from({ length: ballastWrites }, write));
     return (await cluster.status(primary))?.diskRoom === 'none' || undefined;
   });

@@ -39,7 +39,10 @@ async function join(stage: RiggedStage, replica: number): Promise<void> {
   await acknowledgedMore(stage, 100);
 }
 
-/** A view change between a transfer and the removal can make the node the primary again, which cannot be removed. */
+/**
+ * The most attempts to remove a node. A primary cannot be removed, and a view change may give the node that role back
+ * after the drill has transferred it away.
+ */
 const removeAttemptsMax = 5;
 
 async function remove({ rig }: RiggedStage, replica: number): Promise<void> {

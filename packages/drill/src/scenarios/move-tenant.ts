@@ -6,10 +6,10 @@ import { runCli } from '../rig/run-cli.ts';
 import { waitFor } from '../wait.ts';
 import { type RiggedInject, type RiggedStage, scratchTable } from './rigged.ts';
 
-// Each round moves the load's tenant to the rig's partner and back. The probes stay with the first cluster, so a read
+// Each round moves the load's tenant to a second cluster and back. The probes stay with the first cluster, so a read
 // that it answers while the tenant is away fails the verdict.
 
-/** Rows that make the copy take many parts, so that all three kills fall into it. */
+/** Filler rows that make the tenant's copy last long enough for all three of the round's kills to happen during it. */
 const ballast = { rows: 2048, text: 'b'.repeat(4096) };
 
 /** The columns of `$moves` that the drill uses. */

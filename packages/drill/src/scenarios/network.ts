@@ -7,7 +7,7 @@ import { caughtUp, insertRecorded, repeat, type RiggedInject, type RiggedStage }
 
 // Faults of the links between nodes. Clients and probes reach every node throughout.
 
-/** Longer than the three seconds after which a node closes a silent connection. */
+/** The default length of a partition. It exceeds the three seconds after which a node closes a silent connection. */
 export const partitionMsDefault = 4_000;
 
 function block(paths: readonly Path[], blocked: boolean): void {
@@ -66,7 +66,10 @@ export const partitionPrimary = isolatePrimary((stage, primary) =>
   bothWays(stage, [primary], successors(stage, primary)),
 );
 
-/** The backups still get heartbeats, so the primary itself must notice that nothing comes back. */
+/**
+ * Blocks only the traffic from the backups to the primary. The backups still get heartbeats, so the primary itself must
+ * notice that it is cut off.
+ */
 export const oneWayPartition = isolatePrimary((stage, primary) =>
   stage.rig.network.between(successors(stage, primary), [primary]),
 );
@@ -99,7 +102,10 @@ export const partitionMinority: RiggedInject = async (stage) => {
   return { replicas, at, repair, evidence };
 };
 
-/** Outages below and above the heartbeat timeout. Each comes once in silence and once with closed connections. */
+/**
+ * The lengths of the link's outages, below and above the heartbeat timeout. Each is used twice: once with traffic
+ * silently blocked, and once with the connections closed too.
+ */
 const outagesMs = [50, 150, 400, 800];
 const upMs = 300;
 

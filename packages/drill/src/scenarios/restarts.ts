@@ -67,14 +67,18 @@ async function trialUpgrade(stage: RiggedStage, from: string): ReturnType<Rigged
   return { replicas, at, repair: () => roll(stage, replicas, from), evidence };
 }
 
-/** A finished upgrade cannot be undone, so only the last round finishes it. */
+/**
+ * Upgrades the nodes one at a time. A finished upgrade cannot be undone, so every round but the last upgrades only some
+ * nodes and rolls them back.
+ */
 export const rollingUpgrade: RiggedInject = async (stage, round) => {
   const { from } = stage.rig;
   if (from !== undefined && !round.isLast) return trialUpgrade(stage, from);
   const before = await answering(stage);
   const restarted = await rollingRestart(stage, round);
   const after = await newestVersionInForce(stage);
-  // Stored data is converted by the next checkpoint, which a short drill would not reach.
+  // Force a checkpoint, which converts the stored data to the new format. A short drill would otherwise end before the
+  // next one.
   if (stage.stored !== undefined) await (await stage.rig.connect()).exec({ type: 'Checkpoint' });
   const builds = `upgraded from ${buildsOf(before)} to ${buildsOf(after)}, whose protocol is now in force`;
   return { ...restarted, evidence: async () => `${builds}; ${await restarted.evidence()}` };

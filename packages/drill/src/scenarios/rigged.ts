@@ -4,7 +4,7 @@ import type { Injected, FaultRound, Stage } from '../faults.ts';
 import type { Rig } from '../rig/rig.ts';
 import { waitFor } from '../wait.ts';
 
-// What the scenarios on a rig share.
+// Helpers for the scenarios that need a `Rig`: a cluster whose network, disks and clocks the drill controls.
 
 export interface RiggedStage extends Stage {
   readonly rig: Rig;

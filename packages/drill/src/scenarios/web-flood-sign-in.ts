@@ -17,8 +17,8 @@ export interface SignIn {
 }
 
 /**
- * The sign-in of the build that `bin` belongs to. Null if better-auth, an optional dependency, is not installed beside
- * it.
+ * Returns the source and tables that set up better-auth with the build that `bin` belongs to. Null if better-auth, an
+ * optional dependency, is not installed beside it.
  */
 export async function signInOf(bin: string): Promise<SignIn | null> {
   const [, root] = binInBuild.exec(pathToFileURL(realpathSync(bin)).href) ?? [];
@@ -29,7 +29,7 @@ export async function signInOf(bin: string): Promise<SignIn | null> {
     const source = `import { defineAuth } from ${JSON.stringify(url)};\nconst auth = defineAuth(${JSON.stringify(options)});`;
     return { source, tables: defineAuth(options).tables };
   } catch {
-    // An application may also have a version of better-auth that Kimberlite cannot load.
+    // Run without sign-in if better-auth is missing, or is a version that Kimberlite cannot load.
     return null;
   }
 }

@@ -9,7 +9,7 @@ import { type SignIn, signInOf } from './web-flood-sign-in.ts';
 // The application of `web-flood`, and how its callers reach it.
 
 export const mebibyte = 1_048_576;
-/** The tenants of the signed-in users. Visitors use the first one too. */
+/** The tenants of the signed-in users. Anonymous visitors also call the first tenant. */
 export const tenants = [2, 3] as const;
 export const downloadBytes = 4_000_000;
 /** A node that takes more resident memory fails the drill. */
@@ -80,14 +80,14 @@ export async function deploy(rig: Rig, release: number): Promise<void> {
   for (const { replica } of rig.cluster.members) await rig.cluster.signal(replica, 'SIGHUP');
 }
 
-/** The order of each run of `mail`, on any node. */
+/** Returns the order ids that the `mail` action has handled on any node, with one entry per run. */
 export function mailed(rig: Rig): number[] {
   const file = fileOf(rig, 'mails.txt');
   return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1).map(Number) : [];
 }
 
 export interface Sent {
-  /** Such as `GET /`. */
+  /** The request's method and path, such as `GET /`. */
   readonly line: string;
   readonly body?: string | Buffer;
   readonly token?: string;

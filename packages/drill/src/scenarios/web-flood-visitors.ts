@@ -6,11 +6,17 @@ import { repeat } from './rigged.ts';
 import { account } from './web-flood-sign-in.ts';
 import { downloadBytes, mebibyte, type Sent, send, silenceMsMax, targetOf } from './web-flood-site.ts';
 
-/** Resolves with how many requests got the answer that their kind must get, or with a wrong answer. */
+/**
+ * Sends one kind of anonymous traffic to a node. Resolves with the number of requests that got the expected answer, or
+ * with a description of a wrong answer.
+ */
 type Visit = (rig: Rig, replica: number, localAddress: string) => Promise<number | string>;
 
 const pipelinedRequests = 300;
-/** So many downloads together exceed the memory limit of the process that runs the routes. */
+/**
+ * The number of concurrent downloads. If they were all buffered, they would exceed the memory limit of the process that
+ * runs the routes.
+ */
 const downloadsAtOnce = 102;
 /** A download pauses after each of its first chunks, and is then abandoned. */
 const slowReads = { count: 4, pauseMs: 250 } as const;
@@ -70,7 +76,7 @@ const signInLine = 'POST /api/auth/sign-in/email';
  * routes' process.
  */
 const signInsAtOnce = 4;
-/** Only Linux has further loopback addresses by default. */
+/** Whether each kind of visitor can have its own source address. Only Linux offers 127.0.0.2 and above by default. */
 const hasAddresses = process.platform === 'linux';
 
 function createSignInVisits(): Record<string, Visit> {

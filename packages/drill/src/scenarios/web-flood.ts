@@ -11,7 +11,7 @@ import { Visitors } from './web-flood-visitors.ts';
 /** What a round has shown. */
 export interface Flooded {
   readonly failures: readonly string[];
-  /** The acknowledged orders, and the order of each run of their actions. */
+  /** `orders` has the ids of the acknowledged orders. `mails` has an order's id for each run of the `mail` action. */
   readonly orders: readonly number[];
   readonly mails: readonly number[];
   /** The number of view changes before the primary was stopped, and from then on. */
@@ -19,7 +19,9 @@ export interface Flooded {
   readonly endedProcesses: number;
   /** The peak resident memory of each node, or 0 if it never answered. */
   readonly residentBytes: readonly number[];
-  /** What visitors got from a running node in place of their answer or a refusal for load. */
+  /**
+   * The answers of running nodes to anonymous visitors that were neither the expected answer nor an overload refusal.
+   */
   readonly wrongAnswers: readonly string[];
 }
 

@@ -1,9 +1,9 @@
 import type * as Net from 'node:net';
 
 /**
- * Lets a process open TCP connections only to this machine and to `hosts`. A key in the source, or a cloud machine's
- * own role, needs no variable to reach a real provider. This prevents accidents, and is no sandbox. Its source text is
- * preloaded, so it must refer to nothing outside itself.
+ * Lets a process open TCP connections only to this machine and to `hosts`. Withholding environment variables is not
+ * enough: an application could still reach a real service with a hard-coded key or a cloud machine's role. This
+ * prevents accidents, and is no sandbox. Its source text is preloaded, so it must refer to nothing outside itself.
  */
 export function confineNetwork(net: typeof Net, hosts: readonly string[]): void {
   const local = /^((.+\.)?localhost|(::ffff:)?127(\.\d+){3}|::1?|0\.0\.0\.0)$/;

@@ -19,7 +19,7 @@ export interface StageOptions {
   readonly rig?: Rig | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress?: ((line: string) => void) | undefined;
-  /** Work is stuck once none has ended for this long. @default 60000 */
+  /** Pending timers and actions count as stuck once none has finished for this long. @default 60000 */
   readonly stuckMs?: number;
 }
 

@@ -17,7 +17,10 @@ import { confineNetwork } from './confine-network.ts';
 //
 // The source text of each function here is written to a file, so it must refer to nothing but its arguments.
 
-/** Only a started action has `startedAt`. Routes and awaited actions run at most once, and are left alone. */
+/**
+ * One run of an action or a route. Only a started (background) action has `startedAt`. Routes and awaited actions run
+ * at most once, so they are never interrupted.
+ */
 export interface Job {
   readonly name: string;
   readonly runId: string;
@@ -31,7 +34,7 @@ type Happened =
   | { readonly type: 'sent'; readonly request: string; readonly key: string | null }
   | { readonly type: 'finished' };
 
-/** A line in the file of one run. `atMs` counts from 1970. */
+/** One line in the event log of an action's run. `atMs` is in milliseconds since 1970. */
 export type RunEvent = Happened & Omit<Job, 'input'> & { readonly atMs: number };
 
 export interface RunLog {
@@ -45,7 +48,10 @@ export interface Message {
   readonly job?: Job;
   readonly message?: string;
   readonly end?: { readonly type: string; readonly message?: string };
-  /** In a started action, exactly the calls of mutations have a key. */
+  /**
+   * The call that an action asks the node to make. In a started action, a call has an `idempotencyKey` exactly if it is
+   * a mutation.
+   */
   readonly asked?: { readonly name?: string; readonly idempotencyKey?: string };
 }
 
@@ -54,11 +60,17 @@ type Send = (message: Message) => void;
 export interface Ports {
   readonly node: Send;
   readonly own: Send;
-  /** Starts the process for repeats if need be. Null until it has loaded the module. */
+  /**
+   * Returns the sender to the second process, which runs repeated attempts, and starts that process if needed. Returns
+   * null until it has loaded the module.
+   */
   readonly second: () => Send | null;
 }
 
-/** All nodes share the directory, so a run continues its sequence after a real failover. */
+/**
+ * Keeps one file of events for each run of an action. All nodes share the directory, so after a real failover the new
+ * primary knows where the run was already interrupted.
+ */
 function runLog(fs: typeof FileSystem, crypto: typeof Crypto, directory: string): RunLog {
   const fileOf = ({ runId, startedAt }: Job): string =>
     `${directory}/${crypto.createHash('sha256').update(`${startedAt} ${runId}`).digest('hex')}.jsonl`;
@@ -210,8 +222,8 @@ function replacePipe(net: typeof Net, publish: () => void, replace: (pipe: Strea
  */
 function noteRequests(hooks: typeof AsyncHooks, diagnostics: typeof Diagnostics, log: RunLog): void {
   const running = new hooks.AsyncLocalStorage<Job>();
-  // Right before it calls a handler, the process stores the run under this key of a function, for
-  // `kimberlite/better-auth`.
+  // Track the current run by intercepting this property. The action process sets it on a function just before it calls
+  // a handler, to pass the run to `kimberlite/better-auth`.
   const runMark = Symbol.for('kimberlite.run');
   Reflect.defineProperty(Function.prototype, runMark, {
     set(this: object, value: () => { job: Job }) {

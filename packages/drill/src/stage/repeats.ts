@@ -6,7 +6,7 @@ import type { ForcedRepeat } from '../application/stage.ts';
 /** What the preload has noted of each run of a started action, in order. */
 export type Runs = readonly (readonly RunEvent[])[];
 
-/** Bounds the size of a report. */
+/** The most forced repeats that a report lists. */
 const repeatsMax = 5000;
 
 export const readRuns = (directory: string): Runs =>
@@ -35,7 +35,8 @@ export const forcedRepeats = (runs: Runs): ForcedRepeat[] =>
 type Sent = Extract<RunEvent, { type: 'sent' }>;
 
 /**
- * The first request that an earlier attempt has also sent, unless they share a key. A run may send several to one URL.
+ * Returns the first HTTP request that repeats one of an earlier attempt without the same idempotency key. Requests are
+ * counted per attempt, because one attempt may send several to the same URL.
  */
 function unguardedRequest(run: readonly RunEvent[]): Sent | undefined {
   const byRequest = new Map<

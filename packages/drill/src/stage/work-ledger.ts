@@ -1,7 +1,8 @@
 import { forcedRepeats, leadsOf, type Runs } from './repeats.ts';
 import type { WorkRecord, WorkTotals } from '../application/stage.ts';
 
-// All times are the cluster's, in microseconds.
+// Tracks what becomes of an application's timers and started actions. Times are on the cluster's clock, in
+// microseconds.
 
 export interface ActionRow {
   readonly runId: string;
@@ -40,10 +41,13 @@ interface Work {
   readonly successes: number;
 }
 
-/** What only a scratch cluster shows. */
+/** Extra knowledge about timers and actions, which the drill has only if it started the cluster itself. */
 export interface Insight {
   readonly runs: Runs;
-  /** Cancelling leaves no trace, so missing work counts as lost only in a release that cannot have cancelled it. */
+  /**
+   * Whether the application's code can cancel each kind of work. Cancelling leaves no trace, so missing work counts as
+   * lost only if this is false.
+   */
   readonly mayCancel: Readonly<Record<Kind, boolean>>;
 }
 
@@ -52,7 +56,7 @@ export interface Insight {
  * the clock may have jumped between two polls.
  */
 const doneKeptUs = 3_600_000_000;
-/** Further names of timers are counted together. */
+/** The most timer names that get their own totals. Timers with further names are counted together. */
 const namesMax = 100;
 
 const actionKey = ({ runId, startedAt }: { readonly runId: string; readonly startedAt?: number }): string =>
@@ -109,7 +113,7 @@ export class WorkLedger {
     }
   }
 
-  /** How many are due by this time, and have not ended. */
+  /** Counts the timers and actions that are due by `dueByUs` and have not ended. */
   unfinished(dueByUs: number, { withRepeating = true } = {}): number {
     return [...this.all.values()].filter(
       (work) => isOpen(work) && work.dueAt <= dueByUs && (withRepeating || work.successes === 0),

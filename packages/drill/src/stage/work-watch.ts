@@ -5,8 +5,8 @@ import { type ActionRow, type TimerRow, WorkLedger } from './work-ledger.ts';
 
 const pollMs = 300;
 /**
- * A pause lasts this many times as long as the last reading, up to a limit, so that large tables do not become the
- * load.
+ * The pause between polls is `factor` times the last poll's duration, up to `msMax`, so that polling large tables adds
+ * little load.
  */
 const rest = { factor: 4, msMax: 5000 } as const;
 /** Work that is due this soon after the users have stopped must finish too. */
@@ -47,7 +47,9 @@ export class WorkWatch {
     this.polling = this.keepPolling();
   }
 
-  /** Rejects if the tables cannot be read. */
+  /**
+   * Waits until the timers and actions that are due have ended or are stuck. Rejects if their tables cannot be read.
+   */
   async settle(onWait?: (count: number) => void, stuckMs = stuckMsDefault): Promise<void> {
     this.stop();
     await this.polling;
@@ -71,7 +73,10 @@ export class WorkWatch {
     this.stopped.abort();
   }
 
-  /** Log time stands still in an idle cluster, and this machine's clock may differ from it. */
+  /**
+   * Estimates the cluster's time as the last timestamp read plus the time since. Log timestamps do not advance in an
+   * idle cluster, and this machine's wall clock may differ from them.
+   */
   private get nowUs(): number {
     return this.clock.timestamp + (performance.now() - this.clock.readAtMs) * 1000;
   }

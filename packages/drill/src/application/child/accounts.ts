@@ -62,7 +62,7 @@ export class Accounts {
     await this.request(`${this.basePath}/sign-out`, {});
   }
 
-  /** Null if the cookies hold no session. */
+  /** Returns a source of tokens for the signed-in user, or null if the user's cookies hold no session. */
   private async session(): Promise<TokenSource | null> {
     const path = `${this.basePath}/kimberlite-token`;
     let token = await this.request(path);

@@ -7,7 +7,10 @@ import { headersOf } from './mocks.ts';
 
 /** The timeout of a request, which equals the SDK's timeout for a call. */
 const requestMsMax = 30_000;
-/** A silent host refuses no connection, so the user tries the next node after this time. */
+/**
+ * The connect timeout, after which the user tries the next node. An unreachable host sends no refusal, so only a
+ * timeout detects it.
+ */
 const connectMsMax = 1000;
 const bodyBytesMax = 256 * 2 ** 20;
 /** The most cookies that are kept, as in real browsers. */
@@ -44,8 +47,9 @@ export interface Answer {
 }
 
 /**
- * The path and query to send. The header `Kimberlite-Tenant` alone would not keep a request from real users' data: the
- * HTTP API ignores it, and `?tenantId=` can override it.
+ * Returns the path and query to send, and throws if the request could leave the drill's tenant. The header
+ * `Kimberlite-Tenant` alone would not keep a request from real users' data: the HTTP API ignores it, and `?tenantId=`
+ * can override it.
  */
 export function pathInTenant({ pathname, search, searchParams }: URL, { tenantId }: Target): string {
   if (pathname === '/v1/exec' || pathname === '/v1/query')
@@ -57,7 +61,7 @@ export function pathInTenant({ pathname, search, searchParams }: URL, { tenantId
   return `${pathname}${search}${search === '' ? '?' : '&'}tenantId=${tenantId}`;
 }
 
-/** One user's cookies, and its choice of a node. It acts as a browser does when one name leads to all nodes. */
+/** One user's cookies, and its choice of a node. It acts as a browser does when one DNS name resolves to all nodes. */
 export class Browser {
   readonly cookies = new Map<string, string>();
   private node: number;
@@ -127,7 +131,8 @@ async function exchange(
   const isTls = origin.startsWith('https');
   const name = new URL(origin).hostname.replace(/^\[|\]$/g, '');
   const request = (isTls ? tlsRequest : plainRequest)(origin, {
-    // The certificate is the node's own, whatever the `Host` header says.
+    // Verify the certificate against the node's host name, because the `Host` header may name the application's site
+    // instead.
     servername: isIP(name) === 0 ? name : '',
     ...tls,
     method,

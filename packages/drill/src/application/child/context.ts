@@ -35,7 +35,7 @@ export function show(value: unknown): string {
   }
 }
 
-/** Names a value that the module should not have given. */
+/** Formats an invalid value from the workload module for an error message. */
 export const describe = (value: unknown): string => shorten(inspect(value, { depth: 1, breakLength: Infinity }));
 
 export type TokenSource = () => Promise<string>;

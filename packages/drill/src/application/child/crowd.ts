@@ -5,7 +5,7 @@ import { type FollowedQuery, quietMs } from './followed-query.ts';
 import { endsOnlyStep } from './outcomes.ts';
 import { RunningUser, type Site } from './user.ts';
 
-/** Steps begin together on this beat, so that races show although the load is light. */
+/** The users start their steps together at this interval, so that their calls race even under a light load. */
 const beatMs = 100;
 /** The most users that start at once. It is low because each sign-up computes a password's hash. */
 const startingMax = 8;
@@ -55,7 +55,10 @@ export class Crowd {
     this.comparing = setInterval(() => this.compareQuiet(), quietMs);
   }
 
-  /** Lets each step end, because half of one could break a final invariant. */
+  /**
+   * Stops the users once their current steps have finished. An interrupted step could leave data that fails the
+   * invariants checked at the end.
+   */
   async stop(): Promise<void> {
     const { drill, stepPlace } = this.site;
     const limitMs = 3 * drill.hangMs;

@@ -31,7 +31,10 @@ export function threw(what: string, error: unknown, place: string): never {
   return fault(`${what} threw ${text} (${placeOf(error, place)})`);
 }
 
-/** Counts the calls to the cluster, which have timeouts of their own. */
+/**
+ * Counts a workload's calls to the cluster. Waiting for such a call is not treated as a hang, because the call has its
+ * own timeout.
+ */
 export class Activity {
   pending = 0;
   begun = 0;
@@ -47,13 +50,18 @@ export class Activity {
   }
 }
 
-/** Time is counted in ticks, so that a suspended drill does not blame the module. */
+/**
+ * The number of timer ticks in `hangMs`. Hangs are measured in ticks and not by the clock, so that suspending the drill
+ * does not look like a hang.
+ */
 const ticksPerHang = 20;
-/** Code that keeps calling the cluster may take this many times as long as code that hangs. */
+/**
+ * Workload code that keeps calling the cluster is not hanging, but must still finish within this multiple of `hangMs`.
+ */
 const hangsPerRun = 20;
 
 export interface Part {
-  /** Such as `the workload's step`. */
+  /** Names the code in error messages, such as `the workload's step`. */
   readonly what: string;
   readonly place: string;
   readonly hangMs: number;
@@ -118,7 +126,10 @@ setInterval(() => {
 }, hangMs / ${ticksPerHang});
 `;
 
-/** Catches the faults that belong to no running part. Call the result with the module's files once it has loaded. */
+/**
+ * Installs process-wide handlers that report the workload module's uncaught errors, exits and blocking code. Call the
+ * returned function with the module's files once it has loaded.
+ */
 export function guardProcess({ file, hangMs }: Settings): (files: readonly string[]) => void {
   Error.stackTraceLimit = 30;
   process.on('uncaughtException', (error) => threw('a callback of the workload', error, file));
@@ -127,7 +138,8 @@ export function guardProcess({ file, hangMs }: Settings): (files: readonly strin
     fault(`the workload called process.exit(${code}); remove that call (${placeOf(new Error(), file)})`),
   );
   process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
-  // Ctrl-C reaches the whole group, and the drill decides what it means.
+  // Ignore Ctrl-C. The terminal sends it to the whole process group, and the parent drill decides when this process
+  // ends.
   process.on('SIGINT', () => {});
   const beats = new Int32Array(new SharedArrayBuffer(4));
   setInterval(() => Atomics.store(beats, 0, 0), hangMs / ticksPerHang);

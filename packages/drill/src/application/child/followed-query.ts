@@ -31,7 +31,8 @@ function resultOf({ status, value, error }: LiveCallSnapshot<unknown>): Result |
 }
 
 /**
- * One user's live query. Only a fresh call tells a result that is out of date from one that has no reason to change.
+ * One user's live query. An unchanged result may be correct or stale, so it is compared with a fresh call of the same
+ * function.
  */
 export class FollowedQuery {
   /** When the result last changed, or was last compared. */
@@ -63,7 +64,7 @@ export class FollowedQuery {
     return this.source.live.getSnapshot().status === 'loading';
   }
 
-  /** Returns a copy, because a step may sort or change it. */
+  /** Waits for the live query's result. Returns a copy, because the workload's step may sort or change it. */
   async value(): Promise<unknown> {
     for (const startedAt = this.drill.now(); !this.isClosed && this.drill.now() - startedAt < resultMsMax; ) {
       // Waiting first lets results arrive while a step polls.

@@ -10,7 +10,7 @@ const rowsMax = 1_000_000;
 /** The largest page, because a node may group or sort the table again for each. */
 const pageSize = 10_000;
 const shownMax = 3;
-/** Attempts at a check that may not be skipped. */
+/** How often `insist` tries to check an invariant before it gives up. */
 const attemptsMax = 3;
 /** The search for the first bad position may take this long. */
 const narrowMsMax = 10_000;

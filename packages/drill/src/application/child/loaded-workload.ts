@@ -124,7 +124,7 @@ export class LoadedWorkload {
 const holdsAlways = ({ result }: InvariantCheck): boolean => !result.isFinal;
 
 /**
- * Gives Node time to report unhandled rejections. It does so only after the pending promises, which would include the
- * answer to the drill.
+ * Yields so that Node reports unhandled rejections. Node first runs all pending promise callbacks, so without this
+ * pause the drill would get its reply before the error.
  */
 const reportRejections = (): Promise<void> => sleep(1);

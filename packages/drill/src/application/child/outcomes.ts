@@ -69,7 +69,10 @@ export function showBody({ headers, body }: Pick<Answer, 'headers' | 'body'>): s
   return show(parseJson(body)) || shorten(body.toString());
 }
 
-/** Throws for an answer that is not the application's decision. */
+/**
+ * Returns the answer, but throws for status 429 or 5xx. These count as failures, and not as deliberate refusals by the
+ * application.
+ */
 export function checkAnswer(name: string, answer: Answer): Answer {
   const { status, headers, body } = answer;
   if (status < 500 && status !== 429) return answer;
@@ -83,7 +86,10 @@ export function checkAnswer(name: string, answer: Answer): Answer {
   );
 }
 
-/** Joins the requests that differ only in an id: a part with a digit, unless it is a version, or a long random one. */
+/**
+ * Names a route with `:id` in place of each id, so that its requests are counted together. A path part is an id if it
+ * has a digit (except `v1` or `oauth2`, for example) or is a word of 24 or more characters.
+ */
 export const routeName = (method: string, pathname: string): string =>
   shorten(
     `${method} ${pathname.replace(/[^/.]+/g, (part) => (/^(?!v\d$|oauth2$).*\d|^\w{24,}$/.test(part) ? ':id' : part))}`,

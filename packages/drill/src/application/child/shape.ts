@@ -8,7 +8,7 @@ export const usersMax = 1000;
 
 export interface ShapeProblem {
   readonly problem: string;
-  /** The key whose line to show. */
+  /** The key of the workload object that has the problem. The error cites its line in the source. */
   readonly key: string;
 }
 

@@ -25,7 +25,10 @@ export interface Site {
   readonly seed: number;
   readonly authPath: string;
   readonly stepPlace: string;
-  /** The functions that have answered. If one is missing later, that is not the workload's mistake. */
+  /**
+   * The names of the functions that have answered a call. If such a function is not found later, the workload is not
+   * blamed for a wrong name.
+   */
   readonly known: Set<string>;
 }
 
@@ -40,10 +43,10 @@ const byName = <T>(member: (name: string) => unknown): T =>
 
 /** Makes and records one user's calls. */
 export class RunningUser {
-  /** What the module sees. */
+  /** The `User` object that is passed to the workload module's code. */
   readonly handle: User;
   readonly activity = new Activity();
-  /** The least recently used comes first. */
+  /** The user's open live queries, with the least recently used first. */
   readonly followed = new Map<string, FollowedQuery>();
   private readonly site: Site;
   private readonly browser: Browser;
@@ -102,7 +105,10 @@ export class RunningUser {
     };
   }
 
-  /** Wraps what the module may call, so that an error leads to the module's line. */
+  /**
+   * Wraps a function that the workload module may call, and captures the call site, so that an error can cite the
+   * module's line.
+   */
   private offer<Args extends unknown[], T>(
     work: (...args: Args) => Promise<T>,
     functionName = '',
@@ -203,7 +209,10 @@ export class RunningUser {
     }
   }
 
-  /** What is sent to sign-in's routes, and what they grant, stays out of the record. */
+  /**
+   * Sends an HTTP request and records the call. The inputs and successful results of sign-in routes are not recorded,
+   * because they hold credentials.
+   */
   private async request(
     url: string | URL,
     { json, ...init }: Parameters<User['fetch']>[1] = {},
@@ -212,7 +221,7 @@ export class RunningUser {
     const { drill, authPath } = this.site;
     if (!/^(\/|https?:)/.test(String(url)))
       throw new TypeError(`fetch takes a path such as /api/orders, but got ${describe(url)}`);
-    // Only the path counts: a link may name the site of real users.
+    // Ignore the URL's host, because an absolute link may point to the production site.
     const parsed = new URL(url, 'http://localhost');
     const { pathname, search, searchParams } = parsed;
     const request = new Request(

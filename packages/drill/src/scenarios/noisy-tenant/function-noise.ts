@@ -5,7 +5,10 @@ import { KimberliteError } from '@kimberlite/client';
 import { socketTls } from '../../cluster-access.ts';
 import { repeat, type RiggedStage } from '../rigged.ts';
 
-/** The nodes' module. Its handlers spin by the clock, so they take as long on any host. */
+/**
+ * The source of the functions that the nodes load. Its handlers busy-wait for a fixed time, so they take equally long
+ * on any host.
+ */
 export const noisyFunctions = `import { defineFunctions, mutation, query, z } from 'kimberlite/functions';
 
 const spin = ({ ms }) => {
@@ -24,7 +27,7 @@ export default defineFunctions({
 `;
 
 const slowMs = 50;
-/** Between two calls of one kind. */
+/** The pause between two calls of one kind. */
 const pauseMs = 20;
 const oversizedPauseMs = 250;
 /** Nearly the 4 MiB that a body may have, in the content that is costliest to parse. */
@@ -33,7 +36,10 @@ const oversizedBody = (): Buffer => Buffer.from(`[${'{},'.repeat(1_390_000)}0]`)
 interface Call {
   readonly name: string;
   readonly input: unknown;
-  /** The error code that it must end with. A slow call may also pass the time limit on a busy host. */
+  /**
+   * The error code with which the call must fail, if any. On a busy host, a slow call may also fail by exceeding the
+   * time limit.
+   */
   readonly fails?: string;
 }
 

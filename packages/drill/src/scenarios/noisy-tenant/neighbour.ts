@@ -9,7 +9,7 @@ export type Delays = Record<'write' | 'message' | 'timer' | 'lock', number>;
 const pauseMs = 20;
 /** How far ahead a timer or the end of a lease is set. */
 const aheadMs = 100;
-/** Renewed after a third of this, so the lock survives a delay of two seconds. */
+/** The lock's time to live. The SDK renews it after a third of this time, so it survives a delay of two seconds. */
 const lockTtlMs = 3_000;
 /** After this long, a message or change counts as lost. */
 const waitMsMax = 60_000;

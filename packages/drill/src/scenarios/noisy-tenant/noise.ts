@@ -4,7 +4,7 @@ import { awaitSign } from '../../evidence.ts';
 import { repeat, type RiggedStage } from '../rigged.ts';
 import { FunctionNoise } from './function-noise.ts';
 
-/** What an ordinary busy tenant has. */
+/** The workload sizes of an ordinary busy tenant. The `scale` option multiplies them. */
 const usual = {
   timers: 1_000,
   costlyTimers: 10,
@@ -20,13 +20,16 @@ const subscriptionsPerClient = 1_000;
 const callsAtOnce = 1_000;
 const timedWrites = 7;
 const publishEveryMs = 10;
-/** The least time between the start of the last preparations and the moment at which everything falls due. */
+/** The least time allowed for creating the timers and expiring rows before they all fall due. */
 const leadMsMin = 1_000;
 
 const range = (length: number, from = 0): number[] => Array.from({ length }, (_, i) => from + i);
 const rowsFrom = (from: number, count: number) =>
   range(count, from).map((id) => ({ id, n: 0, text: `row number ${id}` }));
-/** No index helps with it and no row matches. In a table of over 50,000 rows it is rejected as too expensive. */
+/**
+ * A filter that forces a full scan, because no index helps and no row matches. In a table of over 50,000 rows it is
+ * rejected as too expensive.
+ */
 const costlySearch = { text: { contains: 'missing', ignoreCase: true } } as const;
 
 async function inSlices(
@@ -118,7 +121,7 @@ export class Noise {
     return (await this.stage.rig.connect()).tenant(this.tenant.tenantId);
   }
 
-  /** Opens the subscriptions, and proves each with a first message. */
+  /** Opens the subscriptions, and checks that each receives a first message. */
   private async subscribe(from: number): Promise<void> {
     await inSlices(this.sizes.subscriptions, subscriptionsPerClient, async (first, count) => {
       const tenant = await this.connect();

@@ -4,7 +4,7 @@ import type { RiggedInject, RiggedStage } from '../rigged.ts';
 import { type Delays, Neighbour } from './neighbour.ts';
 import { Noise } from './noise.ts';
 
-/** What the quiet tenant saw beside the noise. */
+/** What the quiet tenant measured while the noisy tenant was loading the cluster. */
 export interface Disturbance {
   readonly delays: Delays;
   /** What one bulk write took on this host, before the noise. */
@@ -27,7 +27,9 @@ const delayMsMax = 500;
  */
 const bulkWritesMax = 4;
 
-/** The limit grows on a host that is too slow for the usual one. */
+/**
+ * The longest delay that the quiet tenant may see. It is `delayMsMax`, or more on a host whose bulk writes are slow.
+ */
 const delayLimitMs = (bulkWriteMs: number): number => Math.max(delayMsMax, Math.ceil(bulkWritesMax * bulkWriteMs));
 
 export const judgeDisturbance = ({ delays, bulkWriteMs, isLockLost, viewChanges }: Disturbance): readonly string[] => [
@@ -48,8 +50,8 @@ async function createTenant({ rig }: RiggedStage, tenantId: number, name: string
 }
 
 /**
- * Runs the noise once without measuring. A new process runs each kind of work several times slower until it has
- * compiled the code, which is not the noisy tenant's doing.
+ * Runs the noisy tenant's load once without measuring. A new process runs each kind of work several times slower until
+ * it has compiled the code, which is not the noisy tenant's doing.
  */
 async function warmUp(stage: RiggedStage, scale: number): Promise<void> {
   const { tenant, remove } = await createTenant(stage, stage.tenantId + 1, 'usual');
@@ -69,7 +71,7 @@ async function warmUp(stage: RiggedStage, scale: number): Promise<void> {
 export const noisyTenant =
   ({ scale, judge }: NoisyTenantOptions): RiggedInject =>
   async (stage) => {
-    // A new cluster starts in the oldest protocol version, which has no timers.
+    // Wait for the protocol upgrade, because a new cluster starts in the oldest version, which has no timers.
     await newestVersionInForce(stage);
     await warmUp(stage, scale / 10);
     const noisy = await createTenant(stage, stage.tenantId + 1, 'noisy');
