@@ -40,8 +40,8 @@ export interface DegradedReport {
   readonly healthy: CostPerCall;
   readonly degraded: CostPerCall;
   /**
-   * The latency that no protocol can avoid: how much later a quorum forms without that backup, on average. Computed
-   * from the backups' response times in the healthy run.
+   * The latency that no protocol can avoid: how much later a quorum forms without the failed backup, on average.
+   * Computed from the backups' response times in the healthy run.
    */
   readonly inherent: { readonly writeUs: number; readonly readUs: number };
   /** Degraded cost divided by healthy cost. For latencies the divisor includes `inherent`. Each must be at most 1.1. */
@@ -51,7 +51,10 @@ export interface DegradedReport {
     readonly ticks: number;
     readonly writeMean: number;
     readonly readMean: number;
-    /** Null unless delays are fixed, because random delays dominate the tail. */
+    /**
+     * The ratio of the 99th percentile latencies. Null unless delays are fixed, because random delays dominate the
+     * tail.
+     */
     readonly p99: number | null;
   };
 }
@@ -204,7 +207,7 @@ export function compareDegraded(options: DegradedOptions): DegradedReport & { re
   };
 }
 
-/** A comparison with fewer answered calls proves nothing. */
+/** The fewest answered calls for which comparing the healthy and the degraded run is meaningful. */
 const acknowledgedMin = 500;
 
 /** The first limit that the comparison exceeds, or null. */

@@ -98,7 +98,9 @@ export interface SimulationOptions extends CampaignOptions {
   /** The number of runs. If it is omitted and `minutes` is set, runs continue until that time is used. */
   readonly runs?: number;
   readonly minutes?: number;
-  /** 128 bits of SHA-256; the platform's is faster than the built-in one and gives the same run. */
+  /**
+   * Computes the 128-bit SHA-256 checksums. A native hasher is faster than the built-in one, and gives the same run.
+   */
   readonly hasher?: Hasher;
   /**
    * Executes the runs.
@@ -126,7 +128,10 @@ const movesEvery = 20;
 /** One seed in this many also runs a slow state sync under writes. */
 const slowSyncEvery = 100;
 
-/** One seed in this many also starts a replica from an old copy. It is odd, so that the cluster sizes alternate. */
+/**
+ * One seed in this many also starts a replica from an old copy of its disk. The number is odd, so that these seeds
+ * alternate between even and odd, which selects five or three nodes.
+ */
 const oldCopyEvery = 45;
 
 /** Whether the seed chooses freely among all cluster sizes and faults. */
@@ -140,7 +145,8 @@ export function executeRun(seed: number, options: CampaignOptions, hasher?: Hash
   const ofMoves =
     seed % movesEvery === movesEvery / 2 ? executeFaults(seed, { moves: true, ...options }, hasher).failure : null;
   if (ofMoves !== null) return { ...report, failure: { moves: true, ...ofMoves } };
-  // These report `performance`: the seed's fault run passed, so there is nothing to replay or shrink.
+  // The extra scenarios below report any failure as `performance`, a kind that is not replayed or shrunk. The seed's
+  // ordinary run has passed, so replaying it would show nothing.
   const ofSync = seed % slowSyncEvery === slowSyncEvery - 1 ? runSeed(seed, slowSyncRun, hasher).failure : null;
   if (ofSync !== null)
     return { ...report, failure: { kind: 'performance', message: `slow sync: ${ofSync.kind}: ${ofSync.message}` } };

@@ -49,13 +49,14 @@ export interface RunOptions {
    */
   readonly startVersion?: number;
   /**
-   * With `startVersion`: the newest versions of the releases that a machine gets before this one, one per upgrade.
+   * With `startVersion`, the intermediate releases that a machine installs before the current one, one per upgrade.
+   * Each is given by its newest protocol version.
    * @default []
    */
   readonly upgradesVia?: readonly number[];
   /**
-   * Whether the seed may add the workloads of started actions and tickets. A seed that is pinned to a run without them
-   * turns it off.
+   * Whether the seed may add the workloads of started actions and tickets. Turn it off to reproduce a seed that was
+   * recorded without these workloads.
    * @default true
    */
   readonly actions?: boolean;
@@ -68,7 +69,10 @@ export interface RunOptions {
   readonly plan?: Partial<RunPlan>;
   /** Faults to inject instead of random ones. */
   readonly script?: readonly FaultAction[];
-  /** A scripted scenario that runs alongside the faults. If it does not finish, the run fails as `hollow`. */
+  /**
+   * A scripted scenario that runs alongside the faults. If it does not finish, the run fails as `hollow`, meaning that
+   * it tested too little.
+   */
   readonly ploy?: Scenario;
   /** Stops the run as `undecided` after this many events, for searches that only need short runs. */
   readonly eventsMax?: number;

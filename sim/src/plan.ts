@@ -49,7 +49,7 @@ export interface RunPlan {
   readonly patienceSeconds: number;
   /** Replicas whose disks may be damaged freely. They are a minority, so the remaining replicas form a quorum. */
   readonly weak: readonly number[];
-  /** Weak replicas that stay broken after the faults stop. */
+  /** The replicas, from those in `weak`, that stay down or cut off after the faults stop. */
   readonly broken: readonly { readonly replica: number; readonly how: BrokenWay }[];
   /** Whether the broken replicas are restored before the run ends. */
   readonly mendsBroken: boolean;
@@ -57,9 +57,9 @@ export interface RunPlan {
   readonly finalBlackout: boolean;
   /** Whether disk damage exceeds what the protocol tolerates. The cluster may then stop, but not answer wrongly. */
   readonly exceeds: boolean;
-  /** A run with fewer acknowledged commands fails as `hollow`. */
+  /** The fewest acknowledged commands. A run with fewer has tested too little, and fails as `hollow`. */
   readonly acknowledgedMin: number;
-  /** A run with fewer virtual seconds in total fails as `hollow`. */
+  /** The fewest virtual seconds in total. A shorter run has tested too little, and fails as `hollow`. */
   readonly simulatedSecondsMin: number;
   /** Set if tenants move to a second cluster and back. */
   readonly moves?: MovesPlan;
@@ -74,7 +74,10 @@ const transfersRate = 0.3;
 const briefBySeconds = 3;
 /** Scales the interval between faults in a brief run. */
 const briefIntervalFactor = 0.65;
-/** A brief run batches its bursts into few ops, so it needs shorter checkpoint intervals. */
+/**
+ * The checkpoint intervals, in ops, for runs with a short fault phase. They are smaller than usual, because such a run
+ * batches its calls into few ops.
+ */
 const briefCheckpointIntervals = [8, 12, 24, 48, 16_384];
 /** These faults need files to be created or removed, so runs that use them take frequent checkpoints. */
 const waitingForFiles: ReadonlySet<FaultKind> = new Set(['full-disk', 'lost-names', 'rot-checkpoint']);
@@ -153,7 +156,8 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const projects = isFree && randomChance(random, projectRunsRate) ? { projectRate: 0.4 } : {};
   const mayStartActions = isFree && options.actions !== false && options.startVersion === undefined;
   const actions = mayStartActions && randomChance(random, actionRunsRate) ? { actionRate: 0.2 } : {};
-  // Add searches and tickets only to runs with actions, so that a seed that is pinned without actions keeps its run.
+  // Add searches and tickets only to runs with actions, so that `actions: false` still reproduces the seeds that were
+  // recorded without any of them.
   const searches = 'actionRate' in actions && 'stockRate' in stock ? { searchRate: 0.2 } : {};
   const tickets = 'actionRate' in actions ? { ticketRate: 0.2 } : {};
   // Leave out HTTP requests if tenants move. A gateway would reach the other cluster with its own SDK clients, which
@@ -164,7 +168,8 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
   const withActions = { ...actions, ...searches, ...tickets, ...requests, ...accounts };
   const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...withActions };
-  // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
+  // Keep the weak replicas, whose disks may be damaged freely, a minority even if shrinking has reduced the number of
+  // nodes.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {
     ...drawn,
@@ -217,7 +222,10 @@ function makeBrief(random: RandomState, plan: RunPlan): RunPlan {
   };
 }
 
-/** Usually calls in bursts, so that a prepare holds many requests and a sync covers many prepares. */
+/**
+ * Draws the workload of a short run. Its clients usually call in bursts, so that a prepare holds many requests and a
+ * sync covers many prepares.
+ */
 function drawBriefWorkload(random: RandomState, clients: number): WorkloadOptions {
   const bursts = randomChance(random, 0.75);
   const window = bursts ? randomPick(random, [3, 5, 8]) : randomPick(random, [1, 1, 2, 4]);

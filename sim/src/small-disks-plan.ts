@@ -6,15 +6,12 @@ import type { RunPlan } from './plan.ts';
  * Selects the seeds that run with small disks. They are few, because such a run costs as much as several ordinary ones.
  */
 export const smallDiskSeeds = { every: 40, remainder: 33 } as const;
-/**
- * The disk sizes to draw from. On the larger disk, the rows take much more than the space that stays free. On the
- * smaller one, the log does.
- */
+/** The disk sizes to draw from. The larger disk fills mostly with rows, and the smaller one mostly with the log. */
 const disksBytes = [16 * 2 ** 20, 32 * 2 ** 20];
 
 /**
- * Turns some of the plans that the seed chooses freely into ones that begin with full disks. `random` is a stream of
- * its own.
+ * Makes some runs begin by filling small disks, unless the options fix part of the plan. `random` must be a separate
+ * stream, so that these draws do not shift the others.
  */
 export function withSmallDisks(seed: number, random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
   const { nodes, faults, seconds, startVersion, actions, moves } = options;
@@ -28,7 +25,7 @@ export function withSmallDisks(seed: number, random: RandomState, plan: RunPlan,
     broken: [],
     faults: ['crash'],
     exceeds: false,
-    // Only the SDK gives up a write that the disks refuse.
+    // Use only SDK clients, because the plain client keeps retrying a write that is refused for lack of space.
     clients: ['sdk', 'sdk'],
     workload: { keys: 4, window: 1, thinkUs: 200_000, plenty: 200, readRate: 0.2, sharedRate: 0 },
     acknowledgedMin: 50,

@@ -7,7 +7,7 @@ import type { RunPlan } from './plan.ts';
 const storageRunsRate = 0.4;
 /** The chance of each kind of segment fault in such a run. */
 const faultRate = 0.5;
-/** From a cache that keeps no page to one that keeps all. */
+/** The cache sizes to draw from, ranging from one that keeps no page to one that keeps every page. */
 const cachesBytes = [1, 65_536, 65_536, 262_144, 1_048_576, 67_108_864];
 const documentCounts = [48, 96, 256];
 /** The number of documents on a network with little bandwidth, where more would take too long to transfer. */
@@ -15,9 +15,9 @@ const fewDocuments = 16;
 const checkpointIntervals = [8, 16, 24];
 
 /**
- * Adds small caches, a large table and faults of segments to some of the plans that the seed chooses freely, and the
- * first two to any plan that asks for such a fault. `random` is a stream of its own, so other plans do not depend on
- * these draws.
+ * Adds small caches, a large table and faults of stored segments to some of the plans that the options leave to the
+ * seed. If the options ask for such a fault, it always adds the caches and the table. `random` must be a separate
+ * stream, so that these draws do not shift the others.
  */
 export function withStorage(random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
   const isFree = (options.plan ?? options.faults ?? options.seconds ?? options.startVersion) === undefined;

@@ -11,8 +11,8 @@ import type { Ledger } from './ledger.ts';
 const waitUsMax = actionLeaseMs * 1000 + 1_000_000;
 
 /**
- * An attempt that outlives its lease must not go on beside the next one. Its primary has to abort it, unless that is
- * paused.
+ * Checks that an action's attempt does not keep running beside a later attempt once its lease has expired. The primary
+ * that runs it must abort it, unless that primary is paused.
  */
 function overlaps(fail: Fail): (replica: number, line: LogLine) => void {
   const latest = new Map<unknown, number>();
@@ -30,8 +30,8 @@ function overlaps(fail: Fail): (replica: number, line: LogLine) => void {
 
 /**
  * An attempt runs only for an action whose mutation has committed, with that action's input. In the end, every such
- * action has succeeded, or has failed as often as it may and is listed as failed. The checker knows only the mutations'
- * results and what the ports saw.
+ * action has succeeded, or has failed as often as it may and is listed as failed. The checker relies only on the
+ * mutations' results and the log lines of the simulated action runners.
  */
 export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const committed = new Map<unknown, Started & { readonly tenantId: number }>();
@@ -83,7 +83,8 @@ export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'o
     journaled: (replica, { message, fields }) => {
       if (message === attemptBegan || message === attemptWaits) checkOverlap(replica, { message, fields });
       if (message === attemptEnded) ends.set(fields['runId'], [...(ends.get(fields['runId']) ?? []), fields['end']]);
-      // Skip the attempts of a corrupted replica, because the ledger may not have what it has executed.
+      // Skip the attempts of a replica with corrupted memory. It may have executed mutations that the ledger, the
+      // record of correct executions, does not contain.
       else if (message === attemptBegan && !flips.has(replica)) checkAttempt(replica, fields);
     },
     ended: ({ replicas: [replica] }) => {

@@ -125,7 +125,7 @@ export interface SuperblockView {
   readonly incarnation: number;
   /** Durable checkpoints, newest first. */
   readonly checkpoints: readonly CheckpointView[];
-  /** Null for the founding group. */
+  /** The replica group and the op that created it, or null if the cluster was never reconfigured. */
   readonly membership: Membership | null;
 }
 
@@ -182,9 +182,12 @@ export interface Checker {
   readonly booted?: (replica: number) => void;
   /** The process has ended. Later events belong to another boot. */
   readonly down?: (replica: number) => void;
-  /** The replica's disk is lost, and its promises with it. An empty one takes over (replica replacement, Table H). */
+  /**
+   * The replica's disk was lost with everything that it had acknowledged. A replacement replica takes over with an
+   * empty disk.
+   */
   readonly wiped?: (replica: number) => void;
-  /** The replica's disk was replaced by an older copy. `world.superblock` has that copy's. */
+  /** The replica's disk was replaced by an older copy. `world.superblock` now returns the superblock of that copy. */
   readonly rolledBack?: (replica: number) => void;
   /** A message to other replicas is about to be sent. Called for the types in `sentTypes`, or for all by default. */
   readonly sent?: (replica: number, message: Message) => void;

@@ -26,7 +26,10 @@ export function rootIn({ storage, archive }: World, replica: number, file: strin
   return root !== null && archive.has(root) ? root : null;
 }
 
-/** Whether the checkpoint's file is intact and synced. Damage that was injected since the boot also counts. */
+/**
+ * Whether the checkpoint's file is intact and synced. A file that an injected fault has damaged since the boot also
+ * counts as durable, because the replica cannot know of the damage.
+ */
 export function isCheckpointDurable(storage: DurableStorage, checkpoint: CheckpointView, hasher: Hasher): boolean {
   const file = checkpointFileOf(checkpoint.op);
   const bytes = storage.contentsOf(file);

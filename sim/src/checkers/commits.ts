@@ -8,7 +8,10 @@ import type { KnownPrepare, Prepares } from './prepares.ts';
 /** A committed op, as the acks and the disks show it. */
 export interface Committed {
   readonly id: Checksum;
-  /** No later view may have a different prepare at this op. Never decreases from one op to the next. */
+  /**
+   * The view by which the op was committed. No later view may have a different prepare at this op. Never decreases from
+   * one op to the next.
+   */
   readonly view: number;
 }
 
@@ -150,7 +153,10 @@ export class Commits {
     return this.prepares.at(op).map(({ header }) => ({ view, id: header.id, replicas: 0 }));
   }
 
-  /** The prepare must extend the committed log: a quorum may have held an op whose parent was later truncated. */
+  /**
+   * Whether a replication quorum holds this prepare and its parent is the committed op before it. The parent matters
+   * because a quorum may have held an op whose parent was later truncated.
+   */
   private reachesQuorum({ view, id, replicas }: Acks, op: number): boolean {
     const below = this.committed[op - 1]?.id;
     if (below !== undefined && this.prepares.get(id)?.header.parent !== below) return false;
@@ -161,7 +167,8 @@ export class Commits {
   }
 
   /**
-   * The primary's copy counts only while this view is the latest on its disk. In a later view it may have nacked it.
+   * Whether the primary's own copy of the prepare counts towards the quorum. It counts only while `view` is the latest
+   * view on the primary's disk, because in a later view that replica may have nacked the op.
    */
   private primaryHas(view: number, op: number, id: Checksum): boolean {
     const primary = this.groups.primaryOf(view);

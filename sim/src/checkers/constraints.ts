@@ -43,8 +43,8 @@ function brokenRule({ columns, checks }: Listed, row: Row): string | undefined {
 }
 
 /**
- * The rows according to the changes that the kernel has reported. An alteration reports none, so it must keep every
- * value.
+ * The rows according to the changes that the kernel has reported. Altering a table's schema reports no row changes, so
+ * it must leave every value as it was.
  */
 class ReportedRows {
   position = 0;

@@ -20,7 +20,7 @@ function* appliedParts({
     const outcome = outcomes[index];
     if (outcome?.ok !== true || outcome.isReplay) continue;
     if (command.type !== 'Transaction') yield [command, position + index];
-    // A part need not repeat its transaction's tenant.
+    // Add the transaction's `tenantId` to each of its commands, which may omit it.
     else for (const part of command.commands) yield [{ ...part, tenantId: command.tenantId }, position + index];
   }
 }
@@ -33,7 +33,8 @@ export function topics(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
     text: describe({ position, change: 'insert', before: null, after }),
   });
   ledger.onEntry((entry) => {
-    // Only timers send to an inbox, and the `timers` checker judges these effects.
+    // Take inbox messages from the kernel's effects. That is safe because only timers send them, and the `timers`
+    // checker verifies those effects.
     for (const effect of entry.effects as readonly Effect[]) {
       if (effect.type !== 'SendMessage' || effect.inbox !== followedInbox) continue;
       due.inbox.push(dueAt(effect.position, { topic: null, inbox: followedInbox, message: Number(effect.message) }));
@@ -95,7 +96,7 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
         while (next <= timestamp) next += command.everyMs * 1000;
         pending.set(command.timer, { command, dueAt: next });
       }
-      // The workload's deletes are rejected.
+      // Expect a timer that contains a Delete to fail. The workload schedules only deletes that will be rejected.
       if (command.commands.some(({ type }) => type === 'Delete')) {
         if (isInForce('failed-timers', version)) failed.set(command.timer, { command, dueAt });
         continue;
@@ -112,7 +113,7 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
     const { op, timestamp, version = firstVersion } = entry.request;
     const expected: string[] = [];
     for (const [part] of appliedParts(entry)) {
-      // The `serializability` checker has the timers of these tenants.
+      // Skip the `programTenants`, because the `serializability` checker verifies their timers.
       if ('tenantId' in part && programTenants.includes(part.tenantId)) continue;
       if (part.type === 'TimerFired') expected.push(...fire(timestamp, version));
       if (part.type === 'Cancel' || part.type === 'Schedule') remove(part.timer);

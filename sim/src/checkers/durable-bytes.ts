@@ -18,7 +18,10 @@ export interface DurableStorage {
   readonly holds: (file: string, offset: number, bytes: Uint8Array) => boolean;
   /** A crash at this moment would leave exactly these bytes. */
   readonly isSynced: (file: string, offset: number, lengthBytes: number) => boolean;
-  /** An injected fault has hit these bytes since the last boot, so the replica cannot know. */
+  /**
+   * Whether an injected fault has hit these bytes since the last boot. The replica cannot be expected to know of such
+   * damage.
+   */
   readonly isDamaged: (file: string, offset: number, lengthBytes: number) => boolean;
   /** A copy of one file, or undefined if it does not exist. */
   readonly contentsOf: (file: string) => Uint8Array | undefined;

@@ -86,7 +86,8 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
     },
     restored: (replica) => {
       if (world.flips.wasEver(replica)) onRebuild(replica);
-      // State sync skips the rest of an interrupted op.
+      // Stop expecting the effects of an op that was interrupted to wait for a segment. The restored checkpoint skips
+      // the rest of that op.
       else pendingEffects[replica] = pendingEffects[replica]?.filter((pending) => pending !== interrupted[replica]);
     },
     marked: (replica, name) => {

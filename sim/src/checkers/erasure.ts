@@ -8,7 +8,7 @@ import type { Ledger } from './ledger.ts';
 /** Once a replica reports an erasure, its files hold no value of a tenant that was deleted up to that op. */
 export function erasure(world: World, ledger: Ledger, fail: Fail): Checker {
   const deletions: { readonly op: number; readonly tenantId: number }[] = [];
-  /** By replica: the op of its last report. */
+  /** By replica: the op up to which it last reported that deleted data was erased. */
   const checked: number[] = [];
   ledger.onEntry(({ commands, request }) => {
     for (const command of commands.map(validate)) {

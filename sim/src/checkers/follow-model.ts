@@ -12,7 +12,8 @@ export interface Model<Value> {
 }
 
 /**
- * Runs a model over the ledger. Compares it with each state that a replica reaches by a request that has concerned it.
+ * Runs a model over the executed requests. Whenever a replica executes a request that changed the model, compares the
+ * replica's state with the model.
  */
 export function followModel<Value>(
   { flips }: Pick<World, 'flips'>,

@@ -75,7 +75,10 @@ export class Groups {
     return this.of(view).voters;
   }
 
-  /** Voters are primary in rotation. After the first epoch, the rotation starts at view number 1. */
+  /**
+   * Returns the view's primary. The voters take turns; in every epoch but the first, the rotation starts at the epoch's
+   * view 1 instead of view 0.
+   */
   primaryOf(view: number): number {
     const { epoch, voters } = this.of(view);
     const number = view - epoch * viewsPerEpoch;

@@ -2,7 +2,8 @@ import type { PrepareHeader } from '@kimberlite/base';
 import type { Checker, Fail } from './checker.ts';
 
 /**
- * The ops that an archiver receives form one hash chain, and a replica refuses one only if it had reason to lose it.
+ * Checks that the ops that an archiver receives form one hash chain. A replica may report an op as unavailable only if
+ * `excuse` has allowed it to lack that op.
  */
 export class HeldLog {
   readonly checker: Checker;

@@ -43,8 +43,9 @@ function isOwn(outcome: Outcome, entry: LedgerEntry, position: number): boolean 
 }
 
 /**
- * A command that is chained to one that met a shared limit is rejected too, before its key is looked up. Its client
- * resends it.
+ * Whether this command and the one before it were both rejected because earlier commands had used up a limit of the
+ * request or op. Such a rejection carries over to a chained command before its idempotency key is looked up, and the
+ * client resends the command.
  */
 const isHeldBack = ({ outcomes }: LedgerEntry, index: number): boolean =>
   [outcomes[index - 1], outcomes[index]].every((outcome) => outcome?.ok === false && isCrowdedOut(outcome.error));

@@ -13,7 +13,10 @@ export interface LedgerEntry {
   readonly request: AppliedRequest;
   readonly reply: Uint8Array;
   readonly effects: readonly unknown[];
-  /** A command that a halted request has left for its client to send again is replaced by `skipped`. */
+  /**
+   * The request's commands. If the request halted partway, each command that its client must send again is replaced by
+   * `skipped`.
+   */
   readonly commands: readonly unknown[];
   /** One per command. */
   readonly outcomes: readonly Outcome[];
@@ -55,8 +58,8 @@ const sameRequest = (a: AppliedRequest, b: AppliedRequest): boolean =>
   bytesEqual(a.body, b.body);
 
 /**
- * The reply that all replicas agree on. Under an older version, the primary rewords its own for commands of a newer
- * one.
+ * Returns the form of the reply that must be equal on all replicas. While an older protocol version is in force, that
+ * is the stored reply, because the primary rewords the one that it sends for commands of a newer version.
  */
 export function replyOf({ request, applied: { reply, storedReply } }: Execution): Uint8Array {
   if (storedReply === undefined || request.version === protocolVersion) return reply;
@@ -67,7 +70,10 @@ export const skipped = { type: 'Skipped' } as const;
 
 const isNotRun = (outcome: Outcome | undefined): boolean => outcome?.ok === false && isCrowdedOut(outcome.error);
 
-/** The position jumps at the steps that bring a tenant into a cluster. */
+/**
+ * Whether the request may advance the position by more than its number of commands. Only the steps that move a tenant
+ * into the cluster do.
+ */
 function mayJump([first]: readonly unknown[]): boolean {
   const command = first as Command | null | undefined;
   return command?.type === 'MoveTenant' && (command.step === 'store' || command.step === 'activate');
@@ -111,8 +117,8 @@ export class Ledger {
   private readonly fail: Fail;
   private readonly atPosition = new Map<number, LedgerEntry>();
   /**
-   * By once-corrupted replica that restored a checkpoint ahead of the ledger: the restored state and its executions
-   * since. They are checked when the ledger catches up.
+   * Checks that must wait for the ledger to catch up, by replica. A replica whose memory was once corrupted may restore
+   * a checkpoint that is ahead of the ledger; this holds the restored state and what the replica has executed since.
    */
   private readonly deferred = new Map<number, { readonly state: KernelState; readonly executions: Execution[] }>();
   private readonly firstOf = new Map<number, number>();
@@ -120,8 +126,8 @@ export class Ledger {
   /** The latest execution by a corrupted replica, if it is ahead of the ledger. */
   private ahead: IndexedExecution | null = null;
   /**
-   * By corrupted replica that has restored a correct state: its executions that are ahead of the ledger. They are
-   * recorded once the corruption is gone, because clients receive its replies from then on.
+   * Executions ahead of the ledger, for each replica that has restored a correct state but still counts as corrupted.
+   * They enter the ledger once it no longer does, because clients receive its replies from then on.
    */
   private readonly rebuilt = new Map<number, IndexedExecution[]>();
   /** Entries that each replica has executed in this boot. */
@@ -214,7 +220,8 @@ export class Ledger {
     const entry = state.position === 0 ? undefined : this.atPosition.get(state.position);
     const isAhead = state.position > (this.entries.at(-1)?.positionAfter ?? 0);
     if (isAhead && this.flips.wasEver(replica)) {
-      // The checkpoint may contain the corruption, so the replica is muted until the ledger catches up.
+      // The checkpoint may contain the corruption, so the replica's frames to clients are dropped until the ledger
+      // catches up.
       if (this.flips.has(replica)) this.flips.restoredCorrupted(replica);
       else this.flips.leftInCheckpoint(replica, this.nowUs());
       this.deferred.set(replica, { state, executions: [] });
@@ -241,7 +248,8 @@ export class Ledger {
     const entry = entryOf(execution, entries.length, before);
     const { op } = entry.request;
     const count = entry.outcomes.length;
-    // A body that cannot be read is one rejected command.
+    // Each command must advance the position by one and have one outcome. An undecodable body has no commands, but
+    // counts as one rejected command.
     if (
       entry.positionAfter !== entry.position + count - 1 ||
       (entry.commands.length > 0 && count !== entry.commands.length)

@@ -16,7 +16,10 @@ export interface Operation<Input, Output> {
   readonly client: string;
   readonly input: Input;
   readonly invokedAt: number;
-  /** Null: the outcome is unknown; it may take effect at any time after its call, or never. */
+  /**
+   * When the call returned, and its result. Null if the outcome is unknown: the call may then take effect at any time
+   * after it was made, or never.
+   */
   readonly returned: { readonly at: number; readonly output: Output } | null;
 }
 
@@ -28,7 +31,7 @@ export interface Model<State, Input, Output> {
    * outcome and matches any result.
    */
   readonly step: (state: State, input: Input, output: Output | null) => State | null;
-  /** Equal exactly for equal states. */
+  /** Returns a string that is equal for two states exactly if the states are equal. */
   readonly stateKey: (state: State) => string;
   /**
    * Returns a partition's inputs with indistinguishable ones replaced by the same object, such as writes of values that

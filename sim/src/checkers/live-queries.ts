@@ -30,7 +30,7 @@ interface Followed extends Asked {
   floor: number;
   isUnsupported: boolean;
   result: LiveResult | null;
-  /** The model's state for which that result is known to be right. */
+  /** The model state against which the query's current result was last verified. */
   rightFor: unknown;
 }
 
@@ -41,7 +41,10 @@ class Shown<State> {
   private readonly model: LiveModel<State>;
   private readonly fail: Fail;
   private readonly queries = new Map<number, Followed>();
-  /** The position of the last round, and that of the last write that did not wait for its round. */
+  /**
+   * `position` is that of the last round of live results. `late` is that of the last write that resolved before the
+   * live queries included it.
+   */
   private position = 0;
   private late = 0;
 
@@ -150,7 +153,10 @@ class Shown<State> {
  */
 export function liveQueries<State>(model: LiveModel<State>, fail: Fail): Checker {
   const clients = new Map<number, Shown<State>>();
-  /** Comparing is costly, and `awaited` is called after every event. */
+  /**
+   * Caches the result of `awaited`, which is called after every event, because comparing all queries with the model is
+   * costly.
+   */
   let known: { readonly position: number; readonly awaited: readonly Awaited[] } | null = null;
   const outdated = (): Awaited[] =>
     [...clients].flatMap(([client, shown]) => {

@@ -106,7 +106,7 @@ export function logOrder(
         const placed = place(operation);
         if (placed === null) continue;
         const [first] = operation.calls;
-        // Answered calls were checked when they returned.
+        // Check the real-time order only for unanswered calls. Answered calls were checked when they returned.
         if (operation.returned === null && first !== undefined) checkTime(first, placed.position, operation.invokedAt);
         const row = rows.get(operation.key);
         if (row === undefined) rows.set(operation.key, [placed]);

@@ -15,7 +15,8 @@ export function logTrim(world: World, groups: Groups, disks: Disks, commits: Com
   const fetched: number[] = [];
 
   const hasQuorum = (op: number): boolean => {
-    // Accept a quorum of the previous group too, because the replica may have learned of it before the group changed.
+    // Accept a quorum of the previous group too. The replica may have learned before the reconfiguration that such a
+    // quorum had the checkpoint.
     return groups.lastTwo.some(
       ({ voters }) => voters.filter((voter) => (newest[voter] ?? 0) >= op).length >= replicationQuorumOf(voters.length),
     );

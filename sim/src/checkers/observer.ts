@@ -229,7 +229,8 @@ export class Observer {
         if (alive()) for (const listener of executed) listener({ replica, request, applied });
         return applied;
       },
-      // Observe the state now, because the replica continues with a different object.
+      // Report a newly restored state before branching it. Restored states are recognised by identity, and the replica
+      // continues with the branch, which is a different object.
       branch: (state) => {
         if (alive()) this.observeState(replica, state);
         return machine.branch?.(state) ?? state;
@@ -259,7 +260,7 @@ export class Observer {
     // The initial state also counts as restored: a replica without a checkpoint starts from it.
     const isDecoded = this.decoded[replica] === state;
     if (!isDecoded && state.position > 0) return;
-    // Seeing the initial state leaves a decoded one pending.
+    // Clear the decoded state only when the replica uses it. The replica may show its initial state first.
     if (isDecoded) this.decoded[replica] = undefined;
     // Checkers read a copy, so that the replica's cache stays cold.
     const root = this.roots.get(state);
@@ -296,7 +297,9 @@ export class Observer {
     for (const listener of this.listeners.muted) listener(replica, messages);
   }
 
-  /** Reports a gateway's delivery as a connection with a hello and one message. */
+  /**
+   * Reports a call from the gateway to the checkers as if a client had connected and sent a hello and this one message.
+   */
   callReceived(replica: number, connection: number, client: ClientId, message: ClientMessage): void {
     const hello = { type: 'hello', protocolVersion, client, cluster: null } as const;
     for (const listener of this.listeners.asked) listener(replica, connection, [hello, message]);

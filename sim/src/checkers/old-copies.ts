@@ -4,14 +4,18 @@ import type { Checker, Fail } from './checker.ts';
 import type { Groups } from './groups.ts';
 
 /**
- * A view starts with the do_view_changes of all voters, or of a quorum that has forgotten nothing (pitfall 64d). No
- * replica reports an old copy or a conflict that does not exist (pitfall 64e).
+ * Checks replicas that restart from an old copy of their disk. A view may start only with the do_view_changes of all
+ * voters, or of a quorum of replicas that have lost no data (pitfall 64d). No replica may falsely report an old copy or
+ * a conflict (pitfall 64e).
  */
 export function oldCopies(groups: Groups, fail: Fail): Checker {
   const rolledBack = new Set<number>();
-  /** The old copies that have not yet received a primary's log. */
+  /** The replicas that restarted from an old copy of their disk and have not yet received a primary's log. */
   const forgetful = new Set<number>();
-  /** By view: the senders of the do_view_changes that its primary has received, and whether each was intact. */
+  /**
+   * By view: the senders of the do_view_changes that its primary has received, and whether each sender still had all
+   * its data.
+   */
   const reports = new Map<number, Map<number, boolean>>();
   const started = new Set<number>();
   let falseAlarm: string | undefined;

@@ -138,7 +138,7 @@ export class Prepares {
   }
 
   private onRecord(replica: number, { op, id, prepare }: LogFileRecord): void {
-    // Bytes written under a known id are compared when they are acknowledged.
+    // Skip a prepare whose id is already known. Its bytes on disk are compared when the replica acknowledges it.
     if (this.at(op).some(({ bytes }) => bytes !== null && startsWith(bytes, id))) return;
     const where = `on the disk of replica ${replica}`;
     const decoded = decodePrepare(prepare, this.world.hasher);

@@ -20,8 +20,8 @@ export interface PendingTimer {
   /** Set once the log has a run whose mutation was missing or terminated. The timer then waits for a retry. */
   readonly isDelayed?: true;
   /**
-   * Replaces `isDelayed` before protocol version 4, when a missing or terminated mutation used up the timer's due time,
-   * if the run reached this timer.
+   * Set instead of `isDelayed` before protocol version 4. In those versions a missing or terminated mutation is not
+   * retried, so this due time is used up if the failed run reached this timer.
    */
   readonly mayHaveFailed?: true;
 }

@@ -53,7 +53,7 @@ export function matches(tables: Tables, table: string, row: Cells, where: Where 
   });
 }
 
-/** The primary key breaks ties, in the direction of the last column. */
+/** Sorts the rows by `orderBy`. The primary key breaks ties, in the direction of the last sort column. */
 function sorted(tables: Tables, table: string, rows: readonly Cells[], orderBy: readonly OrderBy[] = []): Cells[] {
   const order = orderBy.map((by) =>
     typeof by === 'string' ? { column: by, sign: 1 } : { column: by.column, sign: by.direction === 'desc' ? -1 : 1 },

@@ -21,7 +21,7 @@ export interface Prediction {
   readonly tables: Tables;
 }
 
-/** How far a reference postpones an expiry that it forbids. */
+/** How long a row's expiry is postponed if a reference to the row forbids deleting it. */
 const postponedUs = 60_000_000;
 
 export const byKey =
@@ -40,14 +40,17 @@ class Attempt {
     this.setting = setting;
   }
 
-  /** References must hold only when the command ends. */
+  /**
+   * Whether any row references a missing parent row. This is checked only at the end of a command, because references
+   * may dangle between its steps.
+   */
   get isDangling(): boolean {
     return links.some(({ child, column, parent }) =>
       this.rowsOf(child).some((row) => row[column] !== null && !this.find(parent, { id: row[column] ?? null })),
     );
   }
 
-  /** Returns the number of rows for a write to many, and otherwise null. */
+  /** Applies one write. Returns the number of affected rows for a bulk write, and null for a single-row write. */
   write(step: ProjectWrite): number | null {
     const { table } = step;
     switch (step.type) {
@@ -65,7 +68,7 @@ class Attempt {
       case 'UpdateWhere':
       case 'DeleteWhere': {
         const found = this.rowsOf(table).filter((row) => matches(this.tables, table, row, step.where));
-        // A row that the cascade of an earlier one has deleted does not count.
+        // Do not count a matching row that is already gone because deleting an earlier match cascaded to it.
         return found.filter((row) => this.change(step, row)).length;
       }
     }

@@ -16,7 +16,10 @@ interface PendingQuery {
   readonly round: number;
   /** How many requests for the read index had been sent when it arrived. */
   readonly requestsBefore: number;
-  /** The latest op that an outcome or a linearizable answer had shown by then. */
+  /**
+   * The highest op that any client had seen, in an outcome or a linearizable answer, when the query arrived. The answer
+   * must not be older.
+   */
   readonly floor: number;
 }
 
@@ -29,27 +32,32 @@ interface IndexRequest {
 }
 
 /**
- * Read confirmation (Table F): a primary answers a linearizable query only after a replication quorum, itself included,
+ * Checks read confirmation: a primary answers a linearizable query only after a replication quorum, itself included,
  * has confirmed a round of its view that began after the query arrived (pitfall 41). This finds the bug even if no
  * stale value is read. A backup needs the reply to a request that it sent after the query arrived, and that request
  * counts as its own confirmation. Its answer must include the ops that any replica had shown to a client before.
  */
 export function readConfirmation(world: World, groups: Groups, received: ReceivedRequests, fail: Fail): Checker {
   const quorumOf = (view: number): number => replicationQuorumOf(groups.votersOf(view).length);
-  /** By replica and client, since a client may be answered on a newer connection than it received on. */
+  /**
+   * The unanswered queries, by replica and client. They are not keyed by connection, because the answer may go out on a
+   * newer connection than the query came in on.
+   */
   const waiting: Map<string, PendingQuery[]>[] = [];
   /** Latest round each replica has begun as primary, and in which view. */
   const begun: ({ readonly view: number; readonly round: number } | undefined)[] = [];
-  /** By view, then replica: the latest round echoed. */
+  /** By view, then replica: the latest heartbeat round that the replica has confirmed to the primary. */
   const echoed = new Map<number, number[]>();
 
   /** By view: the latest round begun. */
   const lastRounds = new Map<number, number>();
-  /** By nonce and number. */
+  /** The backups' requests for the read index, keyed by each request's nonce and number. */
   const indexRequests = new Map<string, IndexRequest>();
-  /** By replica: the serial of its latest request that has a reply. */
+  /** By replica: the serial number of its latest read-index request that the primary has answered. */
   const indexed: number[] = [];
-  /** By replica: the view of its latest request, in which it is therefore a backup. */
+  /**
+   * By replica: the view of its latest read-index request. Only backups send these, so it was a backup in that view.
+   */
   const askedIn: number[] = [];
   let shownOp = 0;
 
@@ -80,7 +88,10 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
     indexed[request.replica] = Math.max(indexed[request.replica] ?? 0, request.serial);
   };
 
-  /** The rounds of a view confirm only the queries of its primary. */
+  /**
+   * Whether the replica may answer the query. A backup needs the reply to a read-index request that it sent after the
+   * query arrived. Only the view's primary may rely on a quorum's confirmations instead.
+   */
   const isConfirmed = (replica: number, pending: PendingQuery): boolean =>
     (indexed[replica] ?? 0) > pending.requestsBefore ||
     (askedIn[replica] !== pending.view && confirmations(replica, pending) >= quorumOf(pending.view));
@@ -160,7 +171,10 @@ export function readConfirmation(world: World, groups: Groups, received: Receive
  * that had reached no replica when the query arrived.
  */
 export function readOrder(received: ReceivedRequests, requests: Requests, fail: Fail): Checker {
-  /** By replica, then client and query. For a resent query, the latest transmission, which has the weakest bound. */
+  /**
+   * The unanswered linearizable queries, by replica, then client and query. For a resent query, only the latest
+   * transmission is kept, because it constrains the answer least.
+   */
   const waiting: Map<string, { readonly session: number; readonly after: number; readonly last: number }>[] = [];
 
   const positionOf = (answer: Answer): number => {

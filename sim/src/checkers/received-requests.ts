@@ -19,7 +19,7 @@ export interface ReceivedRequests {
 interface ReceivedSession {
   highest: number;
   floor: number;
-  /** The checksum that came first, by number. */
+  /** By request number: the checksum of the first request that arrived with that number. */
   readonly checksums: Map<number, string>;
   readonly ambiguous: Set<number>;
 }

@@ -56,7 +56,8 @@ export class Reference {
 /** Answers about the documents equal those of the reference state at their position. */
 export function documentReads(reference: Pick<Reference, 'at'>, fail: Fail): Checker {
   const documentsRead = ({ query: asked, answer: { position, rows } }: DocumentRead): void => {
-    // A query of the past must show what the state held then, without any help from the history.
+    // For a query with `at`, compute the expected rows from the reference state at that position. The check then does
+    // not rely on the kernel's row history, which it is testing.
     const { at, ...present } = asked;
     const state = reference.at(at !== undefined && 'position' in at ? at.position : position);
     const expected = state && query(state, present);

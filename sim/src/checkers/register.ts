@@ -44,7 +44,10 @@ function next(state: RegisterState, input: RegisterInput): { state: RegisterStat
 const sameOutput = (a: RegisterOutput, b: RegisterOutput): boolean =>
   a.type === b.type && (a.type !== 'value' || b.type !== 'value' || a.value === b.value);
 
-/** Only values that were read are distinguishable. */
+/**
+ * Returns the operations' inputs, with every value that no read returned replaced by one placeholder. Such values
+ * cannot be told apart, so this shrinks the search without changing its verdict.
+ */
 function alike(operations: readonly Operation<RegisterInput, RegisterOutput>[]): readonly RegisterInput[] {
   const read = new Set<string>();
   for (const { returned } of operations) {

@@ -49,7 +49,10 @@ const writeTypes: ReadonlySet<unknown> = new Set([
   'DeleteWhere',
 ]);
 
-/** JSON with sorted members and without the spare column. */
+/**
+ * Returns JSON with sorted keys, for comparing results. It omits `spareColumn`, which exists only to exercise schema
+ * changes.
+ */
 export function shownText(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(shownText).join()}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value);
@@ -81,7 +84,7 @@ export class Relations implements LiveModel<Tables> {
   readonly checker: Checker;
   private readonly fail: Fail;
   private readonly onDelete = new Map<Link, OnDelete>();
-  /** By position: the tables after it, and its timestamp. */
+  /** By log position: the tables after the command at that position, and the command's timestamp. */
   private readonly states = new Timeline<{ readonly tables: Tables; readonly timestamp: number }>({
     tables: {},
     timestamp: 0,
@@ -168,7 +171,8 @@ export class Relations implements LiveModel<Tables> {
         this.onDelete.set(link, command.references?.[link.name]?.onDelete ?? 'restrict');
     }
     const edit = editOf(outcome);
-    // A mutation that has failed is judged when its client reports the steps.
+    // Take the steps from the command, unless it is a mutation. A mutation returns its steps in its result, so a failed
+    // one is checked only when its client reports them.
     const plain =
       command.result !== undefined
         ? undefined

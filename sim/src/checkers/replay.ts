@@ -81,7 +81,8 @@ export function replay(world: World, disks: Disks, prepares: Prepares, commits: 
       }
       const computed = recomputeStateHash(first.state);
       if (computed !== kept) fail('replay', `the state hash is ${kept}; computed from the state it is ${computed}`);
-      // A replica that restarted with most of the log has already replayed it, checked by the ledger.
+      // Skip the replay if a replica restarted after more than half of the ops had committed. It replayed them then,
+      // and the ledger checked the results.
       const most = commits.highest / 2;
       if (!replicas.some(({ self }) => (played[self] ?? 0) > most)) playAgain(first);
     },

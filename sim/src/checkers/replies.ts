@@ -22,7 +22,10 @@ const withoutMessages = (outcomes: readonly Outcome[]): string =>
 const isInvalid = (outcome: Outcome): outcome is Outcome & { readonly ok: false } =>
   !outcome.ok && outcome.error.code === 'InvalidCommand';
 
-/** Under an older version, the primary's first reply to a command of a newer one has a message of its own. */
+/**
+ * Whether a reply differs from the ledger's only in its error messages. That is allowed while an older protocol version
+ * is in force: the primary rewords its first reply to a command that needs a newer version.
+ */
 function isReworded({ request, outcomes }: LedgerEntry, body: Uint8Array): boolean {
   if (request.version === protocolVersion || !outcomes.some(isInvalid)) return false;
   const sent = decodeOutcomes(body);
@@ -74,7 +77,8 @@ export function replies(
 
   const isSameReply = (entry: LedgerEntry, body: Uint8Array): boolean => {
     if (bytesEqual(entry.reply, body) || isReworded(entry, body)) return true;
-    // Version 1 records no deletions, so the upgrade assumes one.
+    // Any reply from protocol version 1 may have had its details erased. That version does not record tenant deletions,
+    // so the upgrade assumes that one happened.
     const mayBeErased = lastDeletionOp >= entry.request.op || entry.request.version === firstVersion;
     return mayBeErased && isErased(entry, body);
   };
@@ -102,7 +106,7 @@ export function replies(
     const client = received.clientOf(connection) ?? 'unknown';
     switch (reply.type) {
       case 'outcome':
-        // The connections of a gateway's deliveries are negative.
+        // A negative connection id marks a call that came through the gateway.
         return onOutcome(replica, client, reply, connection < 0);
       case 'registered': {
         const known = requests.sessionOf(client);
@@ -135,7 +139,8 @@ export function replies(
     name: 'replies',
     booted: (replica) => void hasBeenPrimary.delete(replica),
     superblockSynced: notePrimary,
-    // This failure only closes the client's connection, so no other checker would notice it.
+    // Fail the run if a replica logs that it cannot encode a message. The replica only closes the client's connection,
+    // so no other checker would notice.
     journaled: (replica, { message, fields }) => {
       if (message === 'cannot encode a message for a client') {
         fail('replies', `replica ${replica}: ${message}: ${String(fields['error'])}`);

@@ -71,7 +71,10 @@ class SessionModel {
     if (victim !== null) this.sessions.delete(victim.client);
   }
 
-  /** The session rules when applying (Table G): returns the request's session if it runs, or the reason to skip it. */
+  /**
+   * Applies the session rules to a committed request. Returns the request's session if it runs, or the reason to skip
+   * it.
+   */
   decide({ session, number, floor, client }: ClientRequest, op: number): LoggedSession | string {
     const entry = this.sessions.get(client);
     if (entry === undefined || entry.session !== session) return 'its session does not exist';
@@ -121,7 +124,8 @@ export class Requests {
         const applied = Math.max(0, ...replicas.map((replica) => replica.applied));
         commits.claim(applied, () => `a replica ends at op ${applied}`);
         this.goTo(Math.min(applied, commits.highest));
-        // `passRegistrations` may have moved past the applied op, if excessive faults stopped all replicas.
+        // Finish the current op only if a replica has applied it. `passRegistrations` may have moved further, if
+        // excessive faults stopped all replicas.
         if (this.op <= applied) this.finishOp();
       },
     };

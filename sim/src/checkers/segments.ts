@@ -5,11 +5,14 @@ import type { Checker, Fail, World } from './checker.ts';
 import { checkpointFileOf, isCheckpointDurable, rootIn } from './checkpoints.ts';
 
 /**
- * The bound in docs/internals/storage.md: 1.5 times the needed bytes, a quarter of a pack, and 1/16 until the next
- * round.
+ * The most disk space that packs may use, from docs/internals/storage.md: 1.5 times the needed bytes plus a quarter of
+ * a pack, and 1/16 more for growth until the next round of reclaiming.
  */
 const packsBytesMax = (neededBytes: number): number => ((1.5 * neededBytes + geometry.segmentBytes / 16) * 17) / 16;
-/** A segment's frame and index entry, and the trailer of a pack that holds nothing else. */
+/**
+ * The most bytes that storing a segment adds: its frame, its index entry, and a pack's trailer if the segment is alone
+ * in its pack.
+ */
 const overheadBytes = 60;
 /**
  * How many recent superblocks' checkpoints count as needed, because the last round of reclaiming may have seen any of
@@ -40,7 +43,8 @@ export function segments(world: World, fail: Fail): Checker {
     const recent = [...(kept[replica]?.values() ?? [])].slice(-recentMax);
     if (recent.length < recentMax) return;
     const bytesMax = packsBytesMax(copies * Math.max(...[...recent, rootsOn(replica)].map(neededBytes)));
-    // A damaged pack stays until the scrub has had its segments fetched, and a run may end before that.
+    // Do not count damaged packs. Such a pack stays until the scrubber has had its segments fetched again, and the run
+    // may end before that.
     const files = world.packs(replica).undamagedFiles;
     const sizeBytes = files.reduce((sum, file) => sum + world.storage(replica).sizeOf(file), 0);
     if (sizeBytes > bytesMax)
@@ -78,7 +82,8 @@ export function segments(world: World, fail: Fail): Checker {
       checkDurable(replica);
     },
     ended: ({ replicas }) => {
-      // A replica that is or was a sole voter has two copies of each segment.
+      // Allow two copies of each segment if the replica is a sole voter, or may have been one in an earlier epoch. A
+      // sole voter stores each segment twice.
       for (const { self, group } of replicas) checkSpace(self, group.voters.length === 1 || group.epoch > 0 ? 2 : 1);
     },
     removed: (replica, file) => isPack(file) && checkDurable(replica, file),

@@ -49,7 +49,10 @@ interface Logged {
 /** Ops that may commit while a timer is due. A slow op leaves a timer for a later one, so a few are normal. */
 const overdueOpsMax = 60;
 
-/** The mutations of timers never throw, so they fail only if they are terminated or missing. */
+/**
+ * The error codes after which a timer's mutation is retried. The workload's timer mutations never throw, so these codes
+ * mean that the mutation was terminated or missing.
+ */
 const passingFailures: ReadonlySet<unknown> = new Set(['FunctionFailed', 'FunctionNotFound']);
 
 /** A write outside a transaction, and its value. */
@@ -67,7 +70,7 @@ function returnedTrace(outcome: Outcome): Trace | null {
 
 class Serializability {
   private readonly fail: Fail;
-  /** By position: each tenant after it. */
+  /** By log position: each tenant's model after the command at that position. */
   private readonly states = new Timeline<ReadonlyMap<number, TenantModel>>(new Map());
   /** The position of the current command. */
   private position = 0;
@@ -112,7 +115,7 @@ class Serializability {
     );
     this.expectSame(() => `the calls up to position ${entry.positionAfter} send`, sent, this.messages);
     this.messages = [];
-    // Ops are counted, because their numbers jump when a tenant moves to another cluster.
+    // Count ops instead of using their numbers, which jump when a tenant moves to another cluster.
     if (entry.request.op !== this.lastOp) this.ops += 1;
     this.lastOp = entry.request.op;
     for (const [tenantId, { timers }] of this.tenants) {

@@ -11,7 +11,10 @@ type Revoked = ReadonlyMap<string, number>;
 
 const anyToken: SignIn = { claims: '', tenantId: accountTenant, subject: null, session: null, issuedAtMs: 0 };
 
-/** A mutation is logged as its changed rows, so it names its sessions in its result. */
+/**
+ * Returns the subject or sessions whose tokens a command revokes. A mutation is logged only as its changed rows, so the
+ * workload's mutations list the sessions in their result.
+ */
 function revokedBy(command: ClientCommand): { subject?: string; at?: number; sessions?: readonly string[] } {
   if (command.type === 'SignOut') return command;
   return command.type === 'Transaction' && command.result !== undefined ? JSON.parse(command.result) : {};
@@ -21,7 +24,7 @@ function revokedBy(command: ClientCommand): { subject?: string; at?: number; ses
  * From the position of a sign-out on, exactly the tokens that it covers are revoked. A rejected mutation revokes none.
  */
 export function signOuts(world: Pick<World, 'flips'>, ledger: LedgerView, fail: Fail, readable: Readable): Checker {
-  // Reuse these token objects for the whole run, as a connection does, to exercise the kernel's memory of valid tokens.
+  // Reuse these token objects for the whole run, as a connection does, to exercise the kernel's cache of valid tokens.
   const sessionTokens = sessions.map((session) => ({ ...anyToken, session }));
   return followModel<Revoked>(world, ledger, readable, {
     name: 'sign-outs',

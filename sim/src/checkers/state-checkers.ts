@@ -63,7 +63,8 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
       const outcome = entry.outcomes.get(number);
       const same = outcome?.op === request.op && outcome.timestamp === request.timestamp;
       const restore = (stored: Uint8Array): Uint8Array => replica.machine.restoreReply?.(stored) ?? stored;
-      // The upgrade from version 1 erases the details of rejections that name no tenant.
+      // Also accept the reply with its details erased. The upgrade from protocol version 1 erases the details of
+      // rejections that name no tenant.
       const erased = (): Uint8Array => restore(replica.machine.eraseReply?.(replica.state, reply) ?? reply);
       if (
         !same ||
@@ -105,7 +106,8 @@ export function onDisks(
   return {
     name: 'nothing-lost',
     ended: ({ replicas }) => {
-      // All replicas stopped after losing too much data. The checks of the clients' history still apply.
+      // Skip this check if all replicas have stopped after losing too much data. The checks of the clients' history
+      // still apply.
       if (replicas.length === 0) return;
       const covered = coveredBy(world);
       const { voters } = groups.latest;

@@ -6,7 +6,7 @@ import { stockColumns } from '../workloads/stock-commands.ts';
 type Cell = number | string | null;
 export type Fields = Readonly<Record<string, unknown>>;
 export type StockRow = Fields & { readonly id: number };
-/** In the order of the ids. */
+/** The table's rows, in id order. */
 export type Rows = readonly StockRow[];
 
 /** The fields of the workload's commands and preconditions. */

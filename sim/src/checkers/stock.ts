@@ -25,7 +25,7 @@ const writesStock = ({ type, table, commands }: StockCommand): boolean =>
 const verdictOf = (outcome: Outcome): Verdict =>
   outcome.ok ? { result: outcome.result ?? null } : { code: outcome.error.code, at: outcome.error.at ?? '' };
 
-/** The SDK client reports only the code of a rejection. */
+/** Reduces a rejection to its code, because the SDK client does not report which part of the command caused it. */
 const withoutPart = (verdict: Verdict): unknown => ('code' in verdict ? verdict.code : verdict);
 
 function changesAt({ effects }: LedgerEntry, position: number): readonly Change[] {
@@ -45,7 +45,7 @@ function changesAt({ effects }: LedgerEntry, position: number): readonly Change[
  * - `at-least`: that position is not before the requested one.
  */
 export function stock(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
-  /** By position: the rows after it. */
+  /** By log position: the table's rows after the command at that position. */
   const states = new Timeline<Rows>([]);
   const predictions = new Map<number, Prediction>();
   const usedKeys = new Set<string>();

@@ -47,7 +47,7 @@ export function readSuperblock(copy: Uint8Array): SuperblockView | null {
   // Skip the checkpoint interval and the stable checkpoint.
   reader.raw(4 + 8 + 16);
   const incarnation = reader.u32();
-  // Whether the replica started without its previous state.
+  // Skip the flag that says whether the replica started without its previous state.
   reader.u8();
   const checkpoints = readCheckpoints(reader);
   // The op of a quarantine, which no checker uses.
@@ -56,7 +56,10 @@ export function readSuperblock(copy: Uint8Array): SuperblockView | null {
   return reader.failed ? null : { view, logView, commit, checkpoint, suffix, incarnation, checkpoints, membership };
 }
 
-/** Only vsr's reader knows where a group ends. The rest of the copy is padding. */
+/**
+ * Reads the membership with vsr's own decoder, unlike the other fields. Only that decoder knows where the membership
+ * ends and the padding begins.
+ */
 function groupIn(reader: FixedReader): Membership | null {
   const membership = readMembership(reader);
   return membership.ok ? membership.value : null;
@@ -99,7 +102,10 @@ export interface WatchedDisk extends CrashableDisk {
 
 interface Copy {
   readonly offset: number;
-  /** Without the trailing zeros, which are most of a copy, because all copies are kept and compared. */
+  /**
+   * The superblock copy's bytes without their trailing zeros. The zeros are most of a copy, and would be costly to keep
+   * and compare.
+   */
   readonly bytes: Uint8Array;
   readonly lengthBytes: number;
   readonly superblock: SuperblockView;
@@ -138,7 +144,10 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): WatchedD
   let formatted: SuperblockView | null = null;
   /** The last write of each copy, by offset. */
   const copies = new Map<number, Copy>();
-  /** Copies that may have survived a crash. The next process's first sync decides. */
+  /**
+   * Superblock copies that were unsynced at a crash. They count as synced if they are still intact at the next
+   * process's first sync.
+   */
   let left: readonly Copy[] = [];
   /** The superblock that all copies hold, or null while they differ. */
   const agreed = (): SuperblockView | null => {
@@ -191,7 +200,8 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): WatchedD
       });
     },
     append: (file, bytes, done) => disk.append(file, bytes, done),
-    // The superblock is never written this way: its copies share a sync.
+    // No superblock needs tracking here. Its copies are written with plain writes and one shared sync, never with
+    // `writeDurable`.
     writeDurable: (file, offset, bytes, done) => {
       listener.wrote(file, offset, bytes);
       const { synced: onSynced } = listener;

@@ -43,7 +43,10 @@ interface Table {
 
 interface Board {
   readonly table: Table | null;
-  /** The version of the module that every node had before any reached this position. */
+  /**
+   * The oldest version of the functions module that may run at this position: every node had loaded it before any node
+   * got here.
+   */
   readonly version: number;
 }
 
@@ -95,7 +98,10 @@ class TicketModel implements LiveModel<Board> {
     this.boards.add(position, this.latest);
   }
 
-  /** A node may have run a function with a newer module than the position's, but not with an older one. */
+  /**
+   * Predicts a live query's result. A query function's result includes its module's version, which may be newer than
+   * `version` but never older.
+   */
   predict({ table, version }: Board, { steps: [step], isCall, client }: Asked, shown: unknown): unknown {
     if (step === undefined || step.type === 'get') return 'one query';
     const rows = predictRows(table, step.query);

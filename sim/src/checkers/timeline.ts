@@ -1,6 +1,6 @@
 /**
- * A value for each position up to `end`. Positions jump when a tenant arrives, and the value before a jump holds across
- * it.
+ * Stores a value for each log position up to `end`. Positions jump when a tenant moves into the cluster; the skipped
+ * positions keep the value from before the jump.
  */
 export class Timeline<Value> {
   /** The highest position that has a value. */

@@ -17,7 +17,10 @@ interface HighestTimestamp {
  */
 export function timestamps(groups: Groups, prepares: Prepares, commits: Commits, ledger: Ledger, fail: Fail): Checker {
   const received: (HighestTimestamp | undefined)[] = [];
-  /** By view, fixed when its primary began to write the log it had chosen. */
+  /**
+   * By view: the timestamp that its new prepares must exceed. It is fixed when the view's primary begins to write its
+   * chosen log.
+   */
   const floors = new Map<number, number>();
 
   const compare = (before: KnownPrepare, after: KnownPrepare): void => {

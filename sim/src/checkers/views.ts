@@ -11,7 +11,10 @@ import type { Groups } from './groups.ts';
  */
 export function orderlyViews(groups: Groups, fail: Fail): Checker {
   const views: number[] = [];
-  /** A replacement starts in a view that no replica has been in. */
+  /**
+   * The replicas whose disk was wiped. Their replacement is exempt from the rule, because it may start in a view that
+   * no replica has been in.
+   */
   const replacing = new Set<number>();
   let excused = 0;
   return {

@@ -11,7 +11,10 @@ export interface Search {
 
 /** The calls and returns not yet taken, by time. At equal times calls come first, which makes them concurrent. */
 class Timeline {
-  /** Node k is the call, node count + k the return of the operation with rank k; the last node is the head. */
+  /**
+   * The links of a doubly linked list. For the k-th operation in call order, node `k` is its call and node `count + k`
+   * its return. The last node is the list's head.
+   */
   private readonly next: Int32Array;
   private readonly previous: Int32Array;
   private readonly count: number;
@@ -175,7 +178,7 @@ interface Frame<State> {
   readonly state: State;
 }
 
-/** Before the first candidate of a configuration. */
+/** The cursor value which means that no candidate operation has been tried yet, or that none is left. */
 const start = -1;
 
 /**
@@ -241,7 +244,10 @@ export class WglSearch<State, Input, Output> {
     return { type: 'order', steps: this.steps, longest: keepLongest ? this.order() : [] };
   }
 
-  /** Candidates number the known operations by rank, then the unknown ones. */
+  /**
+   * Converts a candidate number to an index into `operations`. Candidates count the operations with known outcomes
+   * first, in call order, and then those with unknown outcomes.
+   */
   private indexOf(candidate: number): number {
     const { ranked, unknown } = this;
     return ranked[candidate] ?? unknown[candidate - ranked.length]?.index ?? 0;
@@ -294,7 +300,7 @@ export class WglSearch<State, Input, Output> {
     return this.model.step(state, input, this.operations[index]?.returned?.output ?? null);
   }
 
-  /** Returns true for an operation with a known outcome. */
+  /** Marks the candidate operation as linearized. Returns whether its outcome is known. */
   private take(candidate: number): boolean {
     const { ranked } = this;
     if (candidate >= ranked.length) {

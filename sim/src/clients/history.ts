@@ -8,9 +8,12 @@ export interface Call {
   readonly type: 'insert' | 'update' | 'upsert' | 'delete' | 'get';
   /** Identifies the command: the value that a write stores, or a delete's idempotency key. Empty for a read. */
   readonly marker: string;
-  /** Deliberately shared by two calls, so that the second must be a replay of the first. */
+  /**
+   * The call's idempotency key, if any. The workload gives two calls the same key on purpose, so the second must be a
+   * replay of the first.
+   */
   readonly idempotencyId: string | null;
-  /** A sequence number shared by all invocations and returns. */
+  /** When the call was made, as a number from one counter that orders all invocations and returns. */
   readonly invokedAt: number;
   readonly invokedUs: number;
   end: CallEnd | null;
@@ -70,7 +73,10 @@ export class History {
     if (isAnswer(end)) this.countAnswer(call.type === 'get' ? 'query' : 'command');
   }
 
-  /** Programs and calls about the stock table are counted too, although they are not in `calls`. */
+  /**
+   * Counts an answered command or query. Workloads that do not record their calls in `calls`, such as programs and
+   * stock, are counted here too.
+   */
   countAnswer(type: 'command' | 'query'): void {
     if (type === 'query') this.queries += 1;
     else this.commands += 1;

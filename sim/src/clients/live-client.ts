@@ -28,7 +28,10 @@ export type LiveEvent = { readonly tenantId: number } & (
 
 /** What a client has done with its live queries, or has received for them. */
 export type ClientEvent =
-  /** A single query is followed as by release 0.3.0 of the SDK: on its own, outside the rounds. */
+  /**
+   * A live query was started. With `isSingle`, it is followed as SDK 0.3.0 does: on its own, and not in the rounds that
+   * update all of a client's queries to one position.
+   */
   | {
       readonly type: 'added';
       readonly watch: number;
@@ -55,14 +58,17 @@ export interface LiveClientOptions extends WatchDriverOptions {
 
 /** How long a write may wait for the client's live queries. It is short, so that faults outlast it. */
 export const holdMsMax = 2_000;
-/** The first of a client's live queries stays for the whole run, and the last is a single one. */
+/**
+ * How many live queries each client follows. The first stays for the whole run, and the last is followed on its own, as
+ * SDK 0.3.0 does.
+ */
 const queriesPerClient = 6;
 /** A client replaces one of its live queries within this time. */
 const replaceUsMax = 400_000;
 
 interface Followed {
   readonly watch: number;
-  /** Null for a query function. */
+  /** The table query that is followed, or null if a query function is followed instead. */
   readonly query: ProjectQuery | null;
   isUnsupported: boolean;
 }
@@ -83,7 +89,7 @@ export class LiveClient {
   private readonly slots: (Followed | undefined)[] = [];
   private readonly held = new Map<number, { readonly position: number; readonly sinceUs: number }>();
   private lastId = 0;
-  /** The highest position that was held and then released in time. */
+  /** The highest position of a write that waited for the live queries, and that they reached before the timeout. */
   private included = 0;
 
   constructor(options: LiveClientOptions) {
@@ -103,12 +109,18 @@ export class LiveClient {
     scheduler.after(randomInt(this.random, 1, replaceUsMax), () => this.start());
   }
 
-  /** Receives the calls of the client's other session. */
+  /**
+   * Called when a call of this client's command session ends. A write to the followed tenant then waits for the live
+   * queries to include it, as in the SDK.
+   */
   settled({ kind, call, position }: SettledCall): void {
     if (kind !== 'read' && 'tenantId' in call && call.tenantId === this.options.source.tenantId) this.hold(position);
   }
 
-  /** Whether a write at this position has been released in time. If not, and no write is held, it holds one there. */
+  /**
+   * Whether the live queries are known to have reached `position`. If not, and no write is waiting for them, it starts
+   * such a wait, so that a later call can return true.
+   */
   confirms(position: number): boolean {
     if (this.included >= position || this.slots.some((followed) => followed?.isUnsupported)) return true;
     if (this.held.size === 0) this.hold(position);
@@ -190,7 +202,10 @@ export class LiveClient {
     this.options.report({ type: 'unsupported', watch });
   }
 
-  /** The session ends an unsupported query once it has reached a newer node, so that the SDK starts it again. */
+  /**
+   * Handles the end of a live query, which is a failure unless an older node could not serve the query. The session
+   * ends such a query on reaching a newer node, so that the SDK starts it again.
+   */
   private onFailed(watch: number, message: string): void {
     const { scheduler, report } = this.options;
     const slot = this.slots.findIndex((followed) => followed?.watch === watch);

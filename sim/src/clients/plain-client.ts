@@ -41,7 +41,7 @@ interface PendingRequest {
   readonly number: number;
   readonly body: Uint8Array;
   readonly done: (end: RequestEnd) => void;
-  /** Transmissions that have not been refused. If there are any, the request may be in a log. */
+  /** How many transmissions of the request have not been refused. If there are any, the request may be in a log. */
   unanswered: number;
   readonly deadlineUs: number;
 }

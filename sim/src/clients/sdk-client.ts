@@ -24,7 +24,7 @@ import { shuffled } from '../random.ts';
 import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 import { endpointOf, type Reachable, SessionLinks } from './session-links.ts';
 
-/** A command that has an outcome of its own, or a linearizable read of the present. */
+/** A call whose log position is known: a command that was not a replay, or a linearizable read of the current state. */
 export interface SettledCall {
   /** Names the client and its boot. */
   readonly session: string;
@@ -46,7 +46,10 @@ export interface SdkClientOptions {
   readonly hasher: Hasher;
   /** The number of initial endpoints. The client learns of other replicas from the nodes. */
   readonly nodes: number;
-  /** Keeps the client at this cluster. By default it starts at the first one, and follows tenants that move. */
+  /**
+   * Pins the client to the cluster with this index. By default it starts at the first cluster, and follows tenants that
+   * move.
+   */
   readonly site?: number;
   readonly index: number;
   readonly giveUpUs: number;
@@ -73,7 +76,7 @@ const clientCodes: ReadonlySet<string> = new Set([
 
 /** The SDK's session over simulated links. The scheduler takes the place of its sockets and timers. */
 export class SdkClient implements ClusterClient {
-  /** The session, in a run with two clusters. */
+  /** In a run with two clusters, the router that acts as this client's session. Null in a run with one cluster. */
   router: Router | null = null;
   private readonly options: SdkClientOptions;
   private session: ClientSession | Router | null = null;

@@ -8,8 +8,8 @@ export const viewerClient = 4_000;
 export const callerIdOf = (client: number): string => (client === viewerClient ? 'viewer' : 'anonymous');
 
 /**
- * Only the viewer has credentials. They give the same rights as having no token, so nothing but its identity keeps its
- * live queries from sharing a run with another client's.
+ * Returns a client's credentials, which only `viewerClient` has. They grant the same rights as having no token, so only
+ * its identity keeps a node from sharing its live query results with another client.
  */
 export function credentialsOf(client: number): Credentials | undefined {
   if (client !== viewerClient) return undefined;

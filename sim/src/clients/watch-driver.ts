@@ -19,7 +19,7 @@ export interface WatchDriverOptions {
 
 export type WatchResult = Exclude<WatchOutput, { readonly type: 'connect' | 'disconnect' | 'send' | 'locate' }>;
 
-/** Keeps the number of a driver's session for calls apart from those of all other clients. */
+/** Added to a driver's client number to number its `locator` client, so that this differs from all other clients. */
 const locatorOffset = 5_000;
 
 /** The SDK's watch session over simulated links. The scheduler takes the place of its sockets and timers. */

@@ -2,7 +2,10 @@ import { encodeChangeFilter, type WatchedChange } from '@kimberlite/wire';
 import { followedInbox, followedTopic } from '../workloads/deliveries.ts';
 import { WatchDriver, type WatchDriverOptions, type WatchResult } from './watch-driver.ts';
 
-/** The rows of this table enter and leave the filter as different clients write them. */
+/**
+ * The table and value prefix of the filtered watch. Values start with the writing client's name, so rows enter and
+ * leave the filter as different clients write them.
+ */
 export const filtered = { table: 'rows', prefix: 'c0' } as const;
 
 /** What a watcher can follow in the workload's tenant. */
@@ -22,7 +25,7 @@ export interface ReceivedBatch {
   readonly changes: readonly WatchedChange[];
 }
 
-/** Watchers are numbered after the workload's clients. */
+/** A watcher's options. Watchers take the client numbers after those of the workload's clients. */
 export interface WatcherOptions extends WatchDriverOptions {
   readonly feed: Feed;
   readonly onBatch: (batch: ReceivedBatch) => void;

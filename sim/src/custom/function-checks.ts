@@ -19,9 +19,9 @@ export type TableInvariants = Readonly<Record<string, (context: QueryContext) =>
 /** How the runs of one function ended. A call has several runs if it meets a failover. */
 export interface FunctionCounts {
   succeeded: number;
-  /** By `reject`, or because a write was rejected. */
+  /** The runs that ended because the handler called `reject`, or because one of its writes was rejected. */
   rejected: number;
-  /** The latest rejected write. */
+  /** The error of the latest rejected write. */
   lastError?: string;
 }
 
@@ -48,7 +48,10 @@ export class FunctionChecks {
   private readonly fail: ApplicationContext['fail'];
   /** Runs the invariants as query functions. */
   private readonly inspector: KernelStateMachine;
-  /** By client and checksum: the call that a request was, because the log has only its writes. */
+  /**
+   * A description of the function call behind each request, by client and request checksum. The log holds only the
+   * call's writes.
+   */
   private readonly calls = new Map<string, string>();
   private checkedPosition = 0;
   private isSetUp = false;

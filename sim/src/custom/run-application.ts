@@ -12,7 +12,10 @@ import { planRun, type RunPlan } from '../plan.ts';
 import { Callers, type MakeCall } from './callers.ts';
 import type { MachineFailureKind } from './machine-checks.ts';
 
-/** These need the simulator's own tables or checkers, or change the members or their releases. */
+/**
+ * The faults that an application's run cannot inject. They need the simulator's own tables or checkers, or they change
+ * the cluster's members or their releases.
+ */
 const unsupported: readonly FaultKind[] = [
   'flip-state',
   'rude-client',
@@ -54,7 +57,10 @@ export interface ApplicationRunResult {
 
 /** What an application needs of its run. */
 export interface ApplicationContext {
-  /** It exists once the application has been created. */
+  /**
+   * Returns the simulated cluster. Do not call it while the application is being created, because the cluster does not
+   * exist yet.
+   */
   readonly cluster: () => Cluster;
   readonly fail: (kind: ApplicationFailure['kind'], message: string) => void;
 }
@@ -172,7 +178,10 @@ class ApplicationRun {
     );
   }
 
-  /** A cluster whose disks have lost more than the protocol tolerates may stop. */
+  /**
+   * Runs until `isReached` holds, and returns whether it did in time. A timeout is a liveness failure, unless the disks
+   * have lost more than the protocol tolerates.
+   */
   private expect(problem: string, isReached: () => boolean): boolean {
     const reached = this.within(this.plan.patienceSeconds, isReached);
     if (!reached && !this.nemesis.budget.exceeded) this.fail('liveness', problem);

@@ -41,9 +41,12 @@ export interface FunctionsRunOptions extends ApplicationRunOptions {
   readonly schema: readonly CommandInput[];
   readonly setup: (context: MutationContext) => unknown;
   readonly invariants: TableInvariants;
-  /** Null if no valid input was found this time. It must depend only on the sources. */
+  /**
+   * Generates an input for the named function, or null if this try found no valid one. The result must depend only on
+   * `sources`, so that runs repeat.
+   */
   readonly inputFor: (name: string, sources: InputSources) => { readonly value: unknown } | null;
-  /** Ends a handler that does not return. */
+  /** Runs a handler under a time limit, which ends a handler that never returns. */
   readonly runLimited: Sandbox['run'];
   /** Receives the simulated time before the run starts, for the handlers' `Date`. */
   readonly useClock: (nowMs: () => number) => void;
@@ -142,7 +145,10 @@ class FunctionsApplication implements Application {
     });
   };
 
-  /** Sends the opening commands one by one, once the protocol version in force has functions. */
+  /**
+   * Sends the next of the commands that set up the tenant. It sends nothing until the newest protocol version is in
+   * force, because functions need the upgrade.
+   */
   private open(client: SdkClient, done: () => void): void {
     const [command] = this.opening;
     if (command === undefined || this.context.cluster().primary?.versions.inForce !== protocolVersion) return done();

@@ -26,7 +26,7 @@ export function runMachineSeed(seed: number, options: MachineRunOptions): Applic
       makeCall: (client, index, done) => {
         const { type: name, ...fields } = options.nextCommand();
         const call = { type: 'Call', name, input: JSON.stringify(fields), caller: `client-${index}` };
-        // The session encodes a command without inspecting it.
+        // The cast is safe, because the session encodes a command without inspecting it.
         client.submit(call as unknown as CommandInput, (end) => {
           if (end.type === 'outcome' && !end.outcome.ok) lastRejection = end.outcome.error.message;
           done(end.type === 'outcome' && end.outcome.ok ? end.outcome.position : null);

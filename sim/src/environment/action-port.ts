@@ -9,7 +9,8 @@ export const attemptBegan = 'an attempt began';
 export const attemptEnded = 'an attempt ended';
 export const attemptWaits = 'an attempt waits';
 /**
- * The interval of `attemptWaits`. A paused machine logs none, so their number measures the time in which it could act.
+ * The interval at which a waiting attempt logs `attemptWaits`. A paused machine logs nothing, so counting these lines
+ * measures how long the attempt waited while its machine was running.
  */
 export const waitUs = 100_000;
 
@@ -33,7 +34,7 @@ export type AttemptCalls = (
   done: (isOk: boolean) => void,
 ) => void;
 
-/** Stands in for the child process of one boot. */
+/** Simulates the child process that runs a node's actions, for one boot of the node. */
 export function simulatedActions(
   machine: Machine,
   scheduler: Scheduler,

@@ -52,7 +52,10 @@ export class SimClock {
     this.realtimeBase += us;
   }
 
-  /** Lets time pass within one input. The clocks run ahead until virtual time catches up. */
+  /**
+   * Simulates a blocking call that takes `us`. This machine's clocks advance at once, and stay ahead until the
+   * scheduler's time catches up.
+   */
   block(us: number): void {
     this.blockedUntilUs = this.nowUs + us;
   }

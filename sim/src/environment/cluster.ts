@@ -103,7 +103,8 @@ export interface ClusterSetup {
   /** The token that a client presents. Without one, it is unrestricted. */
   readonly credentialsOf?: ((client: number) => Credentials | undefined) | undefined;
   /**
-   * Makes this the second cluster of a run. It shares the first one's time and trace, and reports its failures there.
+   * The run's first cluster, if this is the second. The second shares the first one's time and trace, and reports its
+   * failures there.
    */
   readonly beside?: Cluster;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
@@ -143,10 +144,13 @@ export class Cluster {
   readonly groups: Group[];
   /** Whether an operator is in the middle of a membership change. */
   changing = false;
-  /** When the latest wait of a primary's requests for an upgrade ends, or 0. */
+  /** Until when a primary may hold requests while it waits for a protocol upgrade, or 0 if none has waited. */
   upgradeWaitEndUs = 0;
   readonly flips = new Flips();
-  /** Replicas compute equal states, so `assertState` checks each position only at the first replica to reach it. */
+  /**
+   * The highest position that `assertState` has checked. Replicas compute equal states, so each position is checked
+   * only at the first replica to reach it.
+   */
   private assertedPosition = 0;
   failure: Failure | null = null;
   /** Called when a process fails. Returns true if an injected fault, such as a disk error, explains the failure. */
@@ -220,7 +224,8 @@ export class Cluster {
       schedule: (delayUs, run) => void scheduler.after(delayUs, run),
       random: scheduler.random(`disk ${index}`),
     });
-    // Observers wrap the storage below any planted component, so they see what the storage really did.
+    // Attach the observers directly to the storage, beneath any wrapper with a deliberately injected bug, so that they
+    // see what the storage really did.
     const observed = runObserver?.watchDisk(index, storage) ?? storage;
     const watched = this.observer.watchDisk(observed, index);
     const disk = setup.options.plants?.disk?.(watched, index) ?? watched;
@@ -384,7 +389,8 @@ export class Cluster {
   }
 
   /**
-   * Takes a snapshot of a machine's disk. The result crashes the machine, and puts the snapshot in place of its disk.
+   * Takes a snapshot of a machine's disk. The returned function crashes the machine, and puts the snapshot in place of
+   * its disk.
    */
   copyDisk(index: number): () => void {
     const machine = this.machineFor(index);
@@ -494,7 +500,8 @@ export class Cluster {
         const applied = machine.apply(state, request);
         if (!alive()) return applied;
         runObserver?.executed({ replica, request, applied });
-        // An application's own state machine has a state of another type.
+        // Check the invariants only for the table kernel's state. An application's own state machine has a state of
+        // another type.
         const isKernel = 'tables' in applied.state;
         if (isKernel && applied.state.position > this.assertedPosition && !this.flips.wasEver(replica)) {
           this.assertedPosition = applied.state.position;

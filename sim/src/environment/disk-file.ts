@@ -27,7 +27,7 @@ interface DirtyPage {
   readonly since: number[];
   /** For each sector the sequence of the last write to it. */
   readonly last: number[];
-  /** For each sector: writes up to here are durable. */
+  /** For each sector, the sequence number up to which its writes are durable. */
   readonly durable: number[];
 }
 
@@ -44,9 +44,9 @@ const allSectors = (1 << sectorsPerPage) - 1;
  * version since its last durable one, because a crash may leave any of them.
  */
 export class SimDiskFile {
-  /** False until the first sync: a crash may leave a new file of any length. */
+  /** Whether the file has ever been synced. Until then, a crash may leave it with any length. */
   everSynced: boolean;
-  /** Lengths since the durable one, oldest first; before the first sync none is durable. */
+  /** The file's durable length and each later length, oldest first. Before the first sync, none of them is durable. */
   private lengths: { readonly sequence: number; readonly size: number }[];
   /** Sectors the drive cannot read until they are written again. */
   readonly unreadable = new Set<number>();
@@ -172,7 +172,7 @@ export class SimDiskFile {
     while (this.pages.length < Math.ceil(this.size / pageBytes)) this.pages.push(null);
   }
 
-  /** What a sync that starts now will cover. */
+  /** The sequence number of the latest write. A sync that starts now covers all writes up to it. */
   syncPoint(): number {
     return this.sequence;
   }
@@ -238,7 +238,10 @@ export class SimDiskFile {
     for (let sector = Math.floor(offset / simSectorBytes); sector <= last; sector++) this.damaged.add(sector);
   }
 
-  /** Called at boot, because recovery reads everything and can detect earlier damage. */
+  /**
+   * Clears the record of injected damage. Called at boot, because recovery reads everything, so the replica is expected
+   * to detect earlier damage.
+   */
   forgetDamage(): void {
     this.damaged.clear();
   }
@@ -284,7 +287,7 @@ export class SimDiskFile {
     this.lengths = [{ sequence: this.sequence, size: this.size }];
   }
 
-  /** In the order in which they became dirty. */
+  /** Returns the unsynced sectors, in the order in which they became dirty. */
   private dirtySectors(): readonly DirtySector[] {
     const found: DirtySector[] = [];
     for (const [page, dirty] of this.dirty) {
@@ -298,7 +301,7 @@ export class SimDiskFile {
     const dirty = this.dirty.get(page);
     const touching = (dirty?.versions ?? []).filter(({ touched }) => (touched & (1 << sector)) !== 0);
     const point = dirty?.durable[sector] ?? 0;
-    // The version before the first write has sequence 0, so there always is one.
+    // The search always finds a durable version, because the contents before the first write have sequence 0.
     return touching.slice(touching.findLastIndex(({ sequence }) => sequence <= point));
   }
 

@@ -1,11 +1,14 @@
 import { randomChance, randomInt, type RandomState, replicaId } from '@kimberlite/base';
 import type { Cluster } from './cluster.ts';
 
-/** Most reports arrive before a heartbeat timeout could. The others may arrive views later, or after a restart. */
+/**
+ * The longest delay of most reports that a peer is down, which is less than a heartbeat timeout. The remaining reports
+ * may arrive several views later, or after a restart.
+ */
 const promptUsMax = 100_000;
 const lateUsMax = 1_000_000;
 const lateRate = 0.15;
-/** The share of refusals that are reported. A real node misses some, for example behind a proxy. */
+/** The share of refused connections that lead to a report. A real node misses some, for example behind a proxy. */
 const reportRate = 0.8;
 /** The share of a flapping link's outages in which it refuses connections. */
 const refusalRate = 0.3;
@@ -29,12 +32,14 @@ export class DownReports {
     }
   }
 
-  /** A broken link may refuse connections to a peer that is running. */
+  /**
+   * Sometimes tells replica `to` that `peer` is down although it is running, as when a broken link refuses connections.
+   */
   refused(peer: number, to: number): void {
     if (randomChance(this.random, refusalRate)) this.report(peer, to);
   }
 
-  /** Delivers a report twice, whatever the state of the peer. */
+  /** Sometimes tells replica `to` twice that `peer` is down, whether or not it is. */
   repeat(peer: number, to: number): void {
     if (!randomChance(this.random, refusalRate)) return;
     this.report(peer, to);

@@ -76,7 +76,7 @@ function formatEmpty(cluster: Cluster, index: number, durable: DurableState, don
   const superblock = encodeDurableState(durable);
   formatLog({ disk, hasher: cluster.hasher, crc32, cluster: cluster.id, replica, superblock, geometry }, (result) => {
     if (result.ok) return done();
-    // The new disk may have faults too. The operator starts over.
+    // Wipe the disk and format it again, as an operator would. Formatting can fail because the new disk has faults too.
     disk.wipe();
     cluster.scheduler.after(formatAgainUs, () => formatEmpty(cluster, index, durable, done));
   });

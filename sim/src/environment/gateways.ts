@@ -10,12 +10,12 @@ import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
 import { randomLatencyUs } from './network.ts';
 
-/** A link that is cut or clogged retransmits at this interval, and closes after this long. */
+/** A link that is cut or clogged retransmits every `retransmitUs`, and closes after `silenceUs`. */
 const retransmitUs = 50_000;
 const silenceUs = 5_000_000;
 /**
- * While there are faults, a delivery may wait in the serving node's queue, or its link may close. It can still arrive
- * after that.
+ * How often a forwarded call is delayed in the serving node's queue, or has its link closed, while faults are active.
+ * The call can still arrive after its link has closed.
  */
 const mishaps = { lateRate: 0.1, closeRate: 0.05, usMax: 100_000 } as const;
 
@@ -27,7 +27,10 @@ interface Process {
 
 const isUp = ({ machine, host }: Process): boolean => machine.host === host;
 
-/** Gives each boot the shipped `Flights`, and carries its deliveries in place of a node's links and its call server. */
+/**
+ * Simulates the forwarding of calls between nodes. Each boot gets the production `Flights` class, which tracks and
+ * retries forwarded calls; this class replaces the links and the server that carry them.
+ */
 export class Gateways {
   /** Set once the faults have stopped. */
   isCalm = false;
@@ -35,7 +38,7 @@ export class Gateways {
   private readonly observer: Observer;
   private readonly random: RandomState;
   private readonly flights = new WeakMap<Host<KernelState>, Flights>();
-  /** The deliveries that a node has yet to answer, each with what ends it when that node goes down. */
+  /** The forwarded calls that a node has yet to answer, by connection. `lose` fails the call if that node goes down. */
   private readonly served = new Map<number, { readonly node: number; readonly lose: () => void }>();
   private readonly closed = new Set<number>();
   private lastConnection = 0;
@@ -46,7 +49,10 @@ export class Gateways {
     this.random = cluster.scheduler.random('gateways');
   }
 
-  /** Undefined while a real node would use SDK clients instead. */
+  /**
+   * Returns the machine's tracker of forwarded calls. Undefined if the machine is down or closed, or if the protocol
+   * version in force cannot forward calls, in which case a real node uses SDK clients.
+   */
   flightsOf(machine: Machine): Flights | undefined {
     const { host } = machine;
     if (host === null || this.closed.has(machine.replica)) return undefined;
@@ -142,7 +148,7 @@ export class Gateways {
     };
   }
 
-  /** Returns false if no process listens. */
+  /** Hands a forwarded call to the node's host. Returns false if the node is not running. */
   private serve(
     node: number,
     connection: number,

@@ -99,7 +99,7 @@ export class Machine {
     this.input(() => host.start(opened));
   }
 
-  /** The store of the running process. A crash loses the save that is under way. */
+  /** Returns the store in which the current process saves its log history. A crash loses a save that is under way. */
   logHistoryStore(): LogHistoryStore {
     const { incarnation } = this;
     return {
@@ -245,7 +245,8 @@ export class Machine {
     this.cancelTimer(timer);
     const scheduled = this.scheduler.after(this.clock.aheadUs + this.clock.trueDelayUs(delayMs * 1000), () => {
       if (this.incarnation !== incarnation) return;
-      // While a pause delays this input, the timer may be reset or cancelled.
+      // Check that the timer is still current when the input runs. A pause can delay the input, and the timer may be
+      // reset or cancelled meanwhile.
       this.input(() => {
         if (this.timers.get(timer) !== scheduled) return;
         this.timers.delete(timer);

@@ -10,7 +10,9 @@ import {
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica } from '@kimberlite/vsr';
 
-/** The newest protocol version of each older release that a machine runs, in the order in which they are installed. */
+/**
+ * The older releases that a machine runs, in the order of installation. Each is given by its newest protocol version.
+ */
 export type UpgradePath = readonly number[];
 
 /** Starts at any older release, and skips each later one half of the time. */

@@ -3,11 +3,11 @@ import { type Sandbox, startMsMax } from '@kimberlite/functions/runtime';
 
 /** How often a simulated sandbox disturbs the handlers. */
 export interface SandboxFaults {
-  /** The chance that a reading of the clock passes one of an op's time limits. */
+  /** The chance that, when the sandbox's clock is read, it jumps far enough to exceed one of an op's time limits. */
   readonly slowRate: number;
   /** The chance of a termination at each reading of the clock and each `mayTerminate`. */
   readonly terminationRate: number;
-  /** Nothing is terminated once this holds, so that every retry succeeds. */
+  /** Whether the faults have stopped. From then on no handler is terminated, so that every retry succeeds. */
   readonly isCalm?: () => boolean;
 }
 
@@ -33,8 +33,8 @@ export class SimSandbox implements Sandbox {
   };
 
   /**
-   * May terminate the running handler by throwing, and then throws on every call. The runner catches the first throw,
-   * but it reads the clock next, so the termination gets through.
+   * Randomly terminates the running handler by throwing, and from then on throws on every call. The function runner
+   * catches the first throw, but its next reading of the clock throws again, which ends the run.
    */
   mayTerminate(): void {
     const { terminationRate, isCalm } = this.faults;

@@ -71,7 +71,8 @@ export class SegmentArchive implements SegmentSource {
   }
 
   /**
-   * Records what a replica's machine stores. Unless `isRunning`, the reader is the simulator, and the archive answers.
+   * Wraps a replica's state machine to archive the segments that it stores. While `isRunning` is false, the simulator
+   * and not the replica is reading the state, so segments come from the archive instead of the disk.
    */
   watch(machine: StateMachine<KernelState>, isRunning: () => boolean): StateMachine<KernelState> {
     const { segmented } = machine;
@@ -100,7 +101,7 @@ export class SegmentArchive implements SegmentSource {
         yield value;
       }
     } finally {
-      // Forwards an early end, as `yield*` would.
+      // Close the inner generator if this one is closed early, as `yield*` would.
       steps.return(undefined as never);
     }
   }

@@ -1,4 +1,7 @@
-/** Large enough that allocation is rare, and small enough that a single live page does not retain much memory. */
+/**
+ * The size of the shared buffers from which small arrays are cut. It is large enough that allocation is rare, and small
+ * enough that one live slice does not retain much memory.
+ */
 const slabBytes = 262_144;
 /** Longer arrays are allocated separately. */
 const cutBytesMax = 32_768;

@@ -17,7 +17,10 @@ export const isPack = (file: string): boolean => file.startsWith('pack-');
 export class StoredPacks {
   private readonly storage: SimDisk;
   private readonly hasher: Hasher;
-  /** By file identity, because a name may be used again. A fault lists a pack before it damages it. */
+  /**
+   * The segments of each pack. The key is the file's identity, because a name may be reused. A pack is listed before a
+   * fault damages it, so the list shows what was written.
+   */
   private readonly listed = new WeakMap<object, readonly SegmentCopy[]>();
   private readonly damaged = new Set<SegmentCopy>();
   private readonly struck = new Set<Checksum>();
@@ -67,7 +70,10 @@ export class StoredPacks {
     return this.struck.size > 0 || this.storage.hasFailedReads;
   }
 
-  /** Whether a fault explains the absence of a segment. A replica cannot tell a failed read from damage. */
+  /**
+   * Whether a fault explains the absence of a segment. Any failed read on this disk does, because a replica cannot tell
+   * a failed read from damage.
+   */
   mayLack(name: Checksum): boolean {
     return this.struck.has(name) || this.storage.hasFailedReads;
   }

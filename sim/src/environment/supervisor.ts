@@ -13,7 +13,10 @@ export class Supervisor {
     this.cluster = cluster;
   }
 
-  /** Corrupted memory may trip an assertion. That restarts the process without failing the run. Returns true if so. */
+  /**
+   * Restarts a replica whose injected memory corruption has tripped an assertion, and returns true. Such an error does
+   * not fail the run. Returns false for any other error.
+   */
   restartsAfter(index: number, error: Error): boolean {
     const { cluster } = this;
     if (!cluster.flips.has(index) || error.name !== 'AssertionError') return false;

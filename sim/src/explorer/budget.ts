@@ -2,11 +2,14 @@ import { assert, encodeUtf8, type Hasher } from '@kimberlite/base';
 import { DigestList } from './tables.ts';
 import type { World } from './world.ts';
 
-/** The faults and requests that remain, given as the number of the budget that follows each kind of event. */
+/**
+ * The faults and requests that may still happen. For each kind of event, it gives the `BudgetTable` index of the budget
+ * that remains afterwards.
+ */
 export interface Budget {
-  /** After an event that uses no budget. */
+  /** This budget's own index, which remains after an event that uses none of it. */
   readonly same: number;
-  /** Null: no crash is left. */
+  /** The index of the budget that remains after a crash, or null if no further crash is allowed. */
   readonly crash: number | null;
   readonly crashWithRot: number | null;
   readonly requests: readonly {
@@ -23,7 +26,7 @@ interface Left {
   readonly sent: number;
 }
 
-/** Budgets by number, from 1. */
+/** Stores each distinct budget of remaining faults and requests once, under an index that starts at 1. */
 export class BudgetTable {
   readonly digests = new DigestList();
   readonly initial: number;

@@ -50,7 +50,8 @@ export class CanonicalText {
     if (known !== undefined) return known;
     // An array may grow, so only its items are cached.
     if (Array.isArray(value)) return `[${value.map((item) => this.of(item)).join('')}]`;
-    // The id is a digest of everything else in a header, and through it of the body.
+    // Represent a prepare or a header by its id alone. The id is a checksum of the rest of the header, which includes
+    // the body's checksum.
     const text = isPrepare(value) ? `P${value.header.id}` : isHeader(value) ? `H${value.id}` : this.ofMutable(value);
     if (this.remember) this.known.set(value, text);
     return text;

@@ -1,7 +1,8 @@
 import { type ClientId, type Hasher, requestNumber, sessionNumber } from '@kimberlite/base';
 import type { ClientRequest } from '@kimberlite/vsr';
 
-// Each client of a world has one request, so any request can be the next op of any primary.
+// The client requests of an exploration. Each client sends only one, so no request has to wait for another, and any of
+// them can be a primary's next op.
 
 /** All clients register in the one op that every world begins with. */
 export const registrationOp = 1;

@@ -3,8 +3,8 @@ import { type HeaderRecord, recoverLog } from '@kimberlite/log';
 import type { DurableState } from '@kimberlite/vsr';
 
 /**
- * One op's slot as opening the log would find it: the header record and body of log slot recovery (Table D). Segments
- * are append-only, so a lost write leaves the previous contents.
+ * The state of one op's header record and prepare, as recovery would find them when it opens the log. Segments are
+ * append-only, so a lost write leaves the previous contents.
  */
 export type DurableSlot =
   /** The prepare is intact. So is its header record, because opening the log rewrites a missing one. */
@@ -49,7 +49,7 @@ function headerRecord(slot: DurableSlot | undefined): HeaderRecord {
   return { state: 'header', header, place: nowhere };
 }
 
-/** Applies log slot recovery (Table D), as opening the log does. */
+/** Recovers the log from a disk image, by the same rules for each slot as opening a real log. */
 export function recoverImage({ superblock, slots }: DurableImage): RecoveredLog {
   const source = {
     highest: Math.max(0, ...slots.keys()),

@@ -31,7 +31,10 @@ export function eventName(event: LocalEvent, messageDigest: (message: Message) =
   }
 }
 
-/** Everything that can happen at a replica, by number. An event has the same name in every exploration. */
+/**
+ * Gives an index to each event that can happen at a replica. Each event also has a name, which is the same in every
+ * exploration.
+ */
 export class EventTable {
   readonly events: LocalEvent[] = [];
   readonly names: string[] = [];
@@ -67,7 +70,7 @@ export class EventTable {
     return this.byName.get(name) ?? this.add(event, name, name);
   }
 
-  /** Undefined when no such event has come up yet. */
+  /** Returns the index of the event with this name, or undefined if the exploration has not met it yet. */
   named(name: string): number | undefined {
     return this.byName.get(name);
   }

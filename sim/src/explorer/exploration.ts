@@ -17,7 +17,7 @@ export interface ExplorationOptions extends StateSpaceOptions {
   /** The search stops unfinished at this many states. */
   readonly statesMax?: number;
   readonly spill?: Spill;
-  /** Blocks of the frontier, and of the links to predecessors, that stay in memory when there is a spill. */
+  /** How many blocks of the search frontier, and of the predecessor links, stay in memory if `spill` is set. */
   readonly blocksKept?: number;
   /** Block size in 32-bit words. The default is 4 MiB. */
   readonly blockWords?: number;
@@ -32,7 +32,7 @@ export interface ExplorationCounts {
   readonly states: number;
   /** Events that lead from a visited state to another one, known or new. */
   readonly transitions: number;
-  /** Longest shortest schedule to a state visited so far. */
+  /** The depth of the breadth-first search: the most events needed to reach any state visited so far. */
   readonly depth: number;
   /** Different states of a single replica. */
   readonly localStates: number;
@@ -41,7 +41,10 @@ export interface ExplorationCounts {
   readonly frontier: number;
 }
 
-/** 256 MiB of each list in memory. */
+/**
+ * The default for `blocksKept`. With 4 MiB blocks, it keeps 256 MiB each of the frontier and the predecessor links in
+ * memory.
+ */
 const blocksKeptDefault = 64;
 const parentWords = 2;
 const replicaBits = 2;
@@ -102,7 +105,7 @@ export class Exploration {
     return this.frontier.length >= this.statesMax;
   }
 
-  /** The sometimes-properties that were seen at least once. */
+  /** Which of the situations in `sometimesProperties` the search has reached at least once. */
   get sometimes(): readonly SometimesProperty[] {
     return sometimesProperties.filter((property) => (this.space.transitions.hits & sometimesBit(property)) !== 0);
   }

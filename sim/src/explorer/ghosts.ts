@@ -36,7 +36,7 @@ export class GhostTable {
     this.intern(nothing);
   }
 
-  /** The number of the empty history. */
+  /** The index of the history in which nothing has been committed. */
   get none(): number {
     return 1;
   }

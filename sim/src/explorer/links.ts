@@ -10,11 +10,14 @@ import { DigestList, PairTable } from './tables.ts';
 interface Link {
   /** Identifies the ordered pair of replicas. */
   readonly label: number;
-  /** Numbers of the deliveries, ascending. */
+  /** The messages on the link, as the ascending `EventTable` indexes of their delivery events. */
   readonly members: readonly number[];
 }
 
-/** Sets of messages by number. Numbers `label + 1` are the empty sets. */
+/**
+ * Stores each distinct set of messages on a link once, under an index. The empty set of the link `label` has the index
+ * `label + 1`.
+ */
 export class LinkTable {
   readonly digests = new DigestList();
   private readonly links: Link[] = [];
@@ -44,7 +47,10 @@ export class LinkTable {
     return this.at(link).members;
   }
 
-  /** Number of a list of deliveries that are sent together; 0 for an empty one. */
+  /**
+   * Interns a list of messages that are sent together, given as delivery events, and returns its index. The empty list
+   * has index 0.
+   */
   batch(deliveries: readonly number[]): number {
     const ordered = [...new Set(deliveries)].sort((a, b) => a - b);
     const key = ordered.join();

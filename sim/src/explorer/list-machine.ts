@@ -4,7 +4,10 @@ import type { StateMachine } from '@kimberlite/vsr';
 /** Every applied request, oldest first. It is cheap to copy and shows a request that was applied twice. */
 export interface ListState {
   readonly applied: readonly string[];
-  /** Covers each request's op and timestamp, so equal lists with different histories differ. */
+  /**
+   * The state's hash. It includes each request's op and timestamp, so it differs for equal lists that were applied at
+   * different ops or times.
+   */
   readonly digest: string;
 }
 
@@ -39,7 +42,8 @@ export const listMachine: StateMachine<ListState> = {
   query: (state) => Uint8Array.of(state.applied.length),
   position: (state) => state.applied.length,
   stateHash: (state) => state.digest,
-  // The digest contains the bodies. The newline distinguishes a truncated list from a shorter one.
+  // Encode only the digest, which contains every request's body. The final newline lets the decoder detect a truncated
+  // encoding.
   encode: ({ digest }) => [codesOf(`${digest}\n`)],
   decoder: () => {
     const pieces: Uint8Array[] = [];

@@ -61,7 +61,7 @@ export const timerNames: readonly TimerName[] = [
   'repair',
 ];
 
-/** 0 for a timer that is not explored. */
+/** The timer's bit in `Local.timers`, or 0 if the explorer never fires that timer. */
 export const timerBit = (timer: TimerName): number => {
   const at = timerNames.indexOf(timer);
   return at < 0 ? 0 : 1 << at;

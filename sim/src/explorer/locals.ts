@@ -6,7 +6,7 @@ import { DigestList, NumberList } from './tables.ts';
 /** Greater than any op in any world: ops come only from the registration and from each transmission of a request. */
 export const opsMax = 10;
 
-/** Prepares by number, from 1. */
+/** Gives each distinct prepare an index, starting at 1. */
 export class PrepareTable {
   private readonly numbers = new Map<Checksum, number>();
   private readonly ids: Checksum[] = ['0'.repeat(32) as Checksum];
@@ -31,13 +31,16 @@ export class PrepareTable {
     return id;
   }
 
-  /** Null as long as only the id has been seen. */
+  /** Returns the header of the prepare with this index, or null if only its id has been seen so far. */
   header(number: number): PrepareHeader | null {
     return this.headers[number] ?? null;
   }
 }
 
-/** Local states by number, from 1. The fields that the properties read are copied into numeric lists. */
+/**
+ * Stores each distinct state of a single replica once, under an index that starts at 1. The fields that the safety
+ * checks read are also copied into numeric lists.
+ */
 export class LocalTable {
   readonly digests = new DigestList();
   readonly views = new NumberList();
@@ -79,7 +82,10 @@ export class LocalTable {
     return digest;
   }
 
-  /** Number of the prepare in the log at `op`; 0 where there is none, or none that is certain. */
+  /**
+   * The `PrepareTable` index of the prepare at `op` in this local state's log. Returns 0 if the entry is missing or
+   * unverified.
+   */
   prepareAt(number: number, op: number): number {
     return this.logs.get(number * opsMax + op);
   }

@@ -12,7 +12,8 @@ function mayFire({ replica: r }: Local, timer: (typeof timerNames)[number], worl
     case 'view-change':
       return r.view < lastView(world);
     case 'heartbeat':
-      // The bound excludes the heartbeat that opened the view, and in view 1 the one that announced the registration.
+      // Allow `world.heartbeats` heartbeats per view. Do not count the heartbeat that opened the view, nor, in view 1,
+      // the one that announced the commit of the clients' registration.
       return r.detector.heartbeatNumber - (r.view === firstView ? 1 : 0) <= world.heartbeats;
     case 'repair': {
       const attempts = [...r.repair.fetches.values()].map((fetch) => fetch.attempts);

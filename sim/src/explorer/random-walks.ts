@@ -7,7 +7,7 @@ import { type PathStep, StateSpace, type StateSpaceOptions } from './state-space
 import { VisitedSet } from './tables.ts';
 
 export interface WalkOptions extends StateSpaceOptions {
-  /** Walk n of a seed is the same regardless of earlier walks. */
+  /** Seeds the random schedules. The n-th schedule depends only on the seed and n, not on the earlier schedules. */
   readonly seed: number;
   /** The most events in one walk. Most walks run out of events sooner. */
   readonly depthMax: number;
@@ -45,7 +45,7 @@ interface Choice {
   readonly weight: number;
 }
 
-/** Random schedules, deep into worlds that are too large to be explored. */
+/** Runs long random schedules ("walks") in state spaces that are too large to search exhaustively. */
 export class RandomWalks {
   finding: (Finding & { readonly walk: number }) | null = null;
   private readonly options: WalkOptions;
@@ -82,7 +82,7 @@ export class RandomWalks {
     const random = seedRandom((this.options.seed % 2 ** 31) * 2 ** 20 + this.walks);
     const path: PathStep[] = [];
     const state = this.space.root.slice();
-    // Requests and replies form cycles, so a walk never revisits a state.
+    // Remember this walk's states and never revisit one. Requests and replies could otherwise cycle without progress.
     const walked = new VisitedSet();
     while (path.length < this.options.depthMax) {
       const choice = this.choose(state, random, walked);

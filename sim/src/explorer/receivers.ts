@@ -26,11 +26,15 @@ export interface Receiver {
 
 const noAcks: ReadonlyMap<number, number> = new Map();
 
-/** A crash resets a replica to its disk. Without a crash, its view never decreases, nor does its head within a view. */
+/**
+ * Computes the lower bounds that will hold for this replica from now on. If it may still crash, they come from its
+ * disk. Otherwise they come from its memory, because its view never decreases, nor does its head within a view.
+ */
 export function receiverOf({ replica: r, image }: Local, mayCrash: boolean): Receiver {
   const { superblock } = image;
   const normalView = r.status === 'normal' ? r.view : 0;
-  // After a crash with all writes lost the replica is normal again in this view, or unsure of its head.
+  // Find the head that would survive a crash that loses all pending writes. It counts only if the disk has this view as
+  // both view and log view: the replica then restarts in normal status in this view, or unsure of its head.
   const durableHead =
     superblock.logView === superblock.view && superblock.view === normalView ? recoverImage(image).head : 0;
   const primary = normalView !== 0 && normalView % replicaCount === r.self;
@@ -52,8 +56,9 @@ export function receiverKey(receiver: Receiver): string {
 }
 
 /**
- * An ack counts only once, and a primary that has left its view by a vote or a crash is never again that view's normal
- * primary. The `never-resumed` property checks the latter, so this rule may rely on it.
+ * Whether an ack can never affect the receiver again. An ack counts only once, and a primary that has left its view by
+ * a vote or a crash is never again that view's normal primary. The `never-resumed` property checks the latter, so this
+ * rule may rely on it.
  */
 function isObsoleteAck(ack: Extract<Message, { type: 'prepare-ok' }>, receiver: Receiver): boolean {
   if (ack.view < receiver.view) return true;
@@ -61,7 +66,10 @@ function isObsoleteAck(ack: Extract<Message, { type: 'prepare-ok' }>, receiver: 
   return ack.op <= receiver.commit || ((receiver.acks.get(ack.op) ?? 0) & (1 << ack.from)) !== 0;
 }
 
-/** Most handlers ignore a message from a view below the replica's own. */
+/**
+ * Whether a message can never affect the receiver again. For most types that holds once the message's view is below
+ * every view that the receiver can still be in.
+ */
 function isObsolete(message: Message, receiver: Receiver): boolean {
   const { leastView } = receiver;
   switch (message.type) {
@@ -83,12 +91,13 @@ const headOf = (message: Extract<Message, { type: 'start-view' }>): number => me
 /** True if `other` has every effect that `message` has. */
 function isSubsumedBy(message: Message, other: Message, receiver: Receiver): boolean {
   if (message.type === 'request-start-view' && other.type === 'request-start-view') {
-    // A primary of the named view or a higher one gives the same answer for any view, so the lower view is enough.
+    // Keep only the request with the lower view. A primary answers any request whose view is not above its own, and the
+    // answer does not depend on that view.
     return other.view < message.view && other.nonce === message.nonce;
   }
   if (message.type === 'start-view' && other.type === 'start-view') {
-    // Keep only one of two start_views whose logs the receiver ignores (Table C). Their only effect is to stop
-    // request_start_view retries.
+    // Keep only one of two start_views whose logs the receiver ignores because it already has them. Their only effect
+    // is to stop request_start_view retries.
     const ignored = (m: typeof message): boolean =>
       m.view === receiver.normalView && m.nonce === '' && headOf(m) <= receiver.settledHead;
     return ignored(message) && ignored(other) && comesBefore(other, message);
@@ -119,7 +128,8 @@ const zeroedFields = {
 function simplified(message: Message, { leastView, normalView, primary }: Receiver): Message {
   switch (message.type) {
     case 'request-start-view':
-      // A primary of the named view or a higher one gives the same answer for any view.
+      // Zero the request's view once the receiver can never be below it. A primary gives the same answer to every
+      // request whose view is not above its own.
       return message.view <= leastView ? { ...message, view: view(0) } : message;
     case 'do-view-change': {
       // A primary in normal status answers with start_view without reading the other fields, and never returns to

@@ -56,7 +56,7 @@ export const peerRealtimeUs = stillClock.realtimeUs;
 
 /** How one field of a replica is treated in the encoding of its state. */
 export type FieldRule =
-  /** Decides what the replica does next: it is in the encoding. */
+  /** The field affects what the replica does next, so it is included in the encoding. */
   | { readonly kind: 'state' }
   /** Encoded by its own function, because its objects change in place. */
   | { readonly kind: 'mutable'; readonly text: (r: Subject, write: CanonicalText) => string }

@@ -8,14 +8,14 @@ import type { World } from './world.ts';
 
 /** A violation with the schedule that reproduces it. */
 export interface ReportedViolation extends Violation {
-  /** For `--replay`. */
+  /** The events that lead to the violation, in the format that `--replay` takes. */
   readonly schedule: string;
   readonly events: readonly ReplayedEvent[];
 }
 
 interface Seen {
   readonly seen: readonly SometimesProperty[];
-  /** Expected and not seen. */
+  /** The situations that the exploration was expected to reach, but did not. */
   readonly missing: readonly SometimesProperty[];
   readonly violation: ReportedViolation | null;
   readonly ok: boolean;

@@ -121,7 +121,10 @@ export class EventRunner {
     }
   }
 
-  /** The same local state under the rules of this world. */
+  /**
+   * Returns a copy of a local state for use in this runner's world, without the timers that this world does not
+   * explore.
+   */
   adopt(local: Local): Local {
     const explored = timerNames.filter((timer) => this.isExplored(timer));
     const timers = explored.reduce((bits, timer) => bits | (local.timers & timerBit(timer)), 0);
@@ -183,7 +186,7 @@ export class EventRunner {
       case 'send-message':
         return this.send(run, effect.to, effect.message);
       case 'broadcast':
-        // Worlds have no other nodes.
+        // Drop messages to any node but the three replicas, because the explorer models no others.
         for (const to of effect.to) if (to < replicaCount) this.send(run, to, effect.message);
         return;
       case 'set-timer':
@@ -211,7 +214,7 @@ export class EventRunner {
       case 'apply-effects':
       case 'stopped':
         return;
-      // No world is long enough for a checkpoint.
+      // Checkpoint effects are not modelled, because no exploration has enough ops to reach a checkpoint.
       case 'write-checkpoint':
       case 'read-checkpoint-part':
       case 'receive-checkpoint':

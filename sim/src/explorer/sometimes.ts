@@ -66,7 +66,7 @@ const isFaulty = (r: Subject, op: number): boolean => r.wal.slots.get(op)?.fault
 
 const tests = sometimesProperties.map((property) => ({ bit: sometimesBit(property), holds: seen[property] }));
 
-/** The sometimes-properties that this event shows, as bits. */
+/** Returns the situations in `sometimesProperties` that this event has reached, as a bit set. */
 export function sometimesHits(before: Local, event: LocalEvent, ran: EventResult): number {
   let hits = 0;
   for (const { bit, holds } of tests) if (holds(before.replica, ran.local.replica, event, ran)) hits |= bit;

@@ -52,7 +52,7 @@ export interface Successor {
 export interface StateSpaceOptions {
   readonly world: World;
   readonly hasher: Hasher;
-  /** Always-properties to skip, in order to see what a known violation leads to. */
+  /** Safety properties to leave unchecked, in order to see what a known violation leads to. */
   readonly ignore?: readonly AlwaysProperty[];
   /**
    * False disables the reductions: obsolete messages stay in the sets (see `receivers.ts`), and send-only events are
@@ -68,7 +68,10 @@ export class StateSpace {
   readonly locals: LocalTable;
   readonly links: LinkTable;
   readonly transitions: TransitionTable;
-  /** View 1 is formed, every replica has applied the clients' registration, and no message is in flight. */
+  /**
+   * The initial state: view 1 is formed, every replica has applied the clients' registration, and no message is in
+   * flight.
+   */
   readonly root: Uint32Array;
   private readonly moves: MoveTable;
   private readonly ghosts: GhostTable;

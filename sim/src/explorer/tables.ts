@@ -26,7 +26,7 @@ export class NumberList {
   }
 }
 
-/** 128 bits. */
+/** The number of 32-bit words in a 128-bit digest. */
 export const digestWords = 4;
 
 /** Digests by number, four words each. */

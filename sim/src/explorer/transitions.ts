@@ -11,19 +11,19 @@ import { replicaCount, type World } from './world.ts';
 
 /** The effect of one event on one replica. It is independent of the other replicas, which see only its messages. */
 export interface Transition {
-  /** The local state afterwards. */
+  /** The index of the replica's local state after the event. */
   readonly to: number;
-  /** Flattened pairs of receiver and delivery event. */
+  /** The messages sent, as a flat list that alternates a receiver and the index of the delivery event. */
   readonly sent: readonly number[];
   /** `sent` as one batch per receiver; null if it is empty. */
   readonly batches: Batches | null;
-  /** Numbers of prepares made by this event. */
+  /** The `PrepareTable` indexes of the prepares that this event created. */
   readonly made: readonly number[];
   readonly hits: number;
   readonly violation: Violation | null;
 }
 
-/** Numbers of batches by receiver; 0 for nothing. */
+/** For each receiving replica, the `LinkTable` index of the batch of messages sent to it, or 0 if there are none. */
 export type Batches = readonly number[];
 
 const noBatches: Batches = Array.from({ length: replicaCount }, () => 0);
@@ -69,7 +69,10 @@ export class TransitionTable {
     this.links = links;
   }
 
-  /** Null if the event changes nothing and sends nothing. */
+  /**
+   * Returns the effect of an event on a local state, both given by index. Null if the event changes nothing and sends
+   * nothing.
+   */
   of(local: number, event: number): Transition | null {
     const known = this.numbers.get(local, event);
     if (known !== 0) return this.transitions[known] as Transition | null;
@@ -107,7 +110,10 @@ export class TransitionTable {
     return { to, sent, batches: sent.length === 0 ? null : batchesOf(sent, this.links), made, hits, violation: null };
   }
 
-  /** An op's id covers all earlier ops through the hash chain, so it determines the state after that op. */
+  /**
+   * Checks that replicas whose last applied op has the same id have the same state hash. The id covers all earlier ops
+   * through the hash chain, so it determines the state.
+   */
   private checkState({ replica }: Local): void {
     const hash = replica.machine.stateHash(replica.state);
     const known = this.stateHashes.get(replica.execution.appliedId);

@@ -15,7 +15,8 @@ const eventsMax = 1000;
  * clients. The real code runs along the one schedule without delays. Its messages are then discarded.
  */
 export function formView(world: World, hasher: Hasher): readonly Local[] {
-  // The exploration also finds any message that is sent too early here, and reports it with a schedule.
+  // Do not check here that state is durable before a message is sent. The exploration finds the same violations, and
+  // reports them with a schedule that can be replayed.
   const ignore = new Set<AlwaysProperty>(['persistence', 'acked-durable']);
   const runner = new EventRunner({ ...world, heartbeats: 1, viewChanges: 0, crashes: 0, rot: 0 }, hasher, ignore);
   const inFlight: Sent[] = [];
@@ -37,7 +38,8 @@ export function formView(world: World, hasher: Hasher): readonly Local[] {
       happen(next.replica, next.event);
     }
   };
-  // Founded in the newest version, because an upgrade op would lie outside the bounds of every world.
+  // Start in the newest protocol version. Otherwise the primary would prepare an upgrade op, which the exploration's
+  // bounds do not allow for.
   const superblock = { ...initialDurableState(), foundedIn: protocolVersion, versionInForce: protocolVersion };
   for (let replica = 0; replica < replicaCount; replica++) {
     take(replica, runner.boot(replica, emptyImage(superblock), 0));
@@ -56,7 +58,10 @@ export function formView(world: World, hasher: Hasher): readonly Local[] {
   return adopted;
 }
 
-/** The disk first, then the oldest message; null when neither has anything left to do. */
+/**
+ * Picks the next event of the warm-up: a pending disk completion if there is one, and otherwise the oldest message.
+ * Null if neither remains.
+ */
 function nextEvent(
   locals: readonly Local[],
   inFlight: Sent[],

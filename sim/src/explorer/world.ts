@@ -7,11 +7,11 @@ export const replicaCount = 3;
 /** A bounded world: three replicas that have formed view 1 and registered their clients, and what may still happen. */
 export interface World {
   readonly name: string;
-  /** Clients, each with one request; a request becomes an op whenever a primary takes it. */
+  /** The number of clients, each with one request. A request becomes an op whenever a primary accepts it. */
   readonly requests: number;
   /** Retransmissions of all requests together. A client without a reply may retry at any replica. */
   readonly retries: number;
-  /** No replica votes to leave view 1 + viewChanges. */
+  /** The most view changes. No replica votes to leave view `1 + viewChanges`. */
   readonly viewChanges: number;
   /** Crashes with restart, of any replica, between any two events. */
   readonly crashes: number;
@@ -53,6 +53,9 @@ export function checkWorld(world: World): World {
   return world;
 }
 
-/** View 1 is the first to serve, because a primary that boots never resumes its view (replica restart, Table E). */
+/**
+ * View 1 is the first to serve, because a replica that boots as a view's primary never resumes that view, not even view
+ * 0.
+ */
 export const firstView = 1;
 export const lastView = (world: World): number => firstView + world.viewChanges;

@@ -72,7 +72,8 @@ export async function reportFirstFailure(
   const { seed, moves } = failure;
   const failing = { ...campaign, ...(moves && { moves }) };
   const replay = replayCommand(seed, failing);
-  // This kind comes from a seed's additional runs, which have no schedule to shrink.
+  // Do not shrink a `performance` failure. It usually comes from a seed's additional runs, which have no schedule to
+  // shrink.
   if (failure.kind === 'performance') reporter.note(`replay: ${replay}`);
   else await reportFailure(reporter, { seed, options: failing, execute: executeSeed, replay }, options);
 }

@@ -22,7 +22,9 @@ export type ExplorerReport = WorldReport | ConvergenceReport | WalkReport;
 const statesPerSlice = 2000;
 const walksPerSlice = 5;
 export const walkDepthDefault = 200;
-/** This many states and their transitions fit in a few gigabytes. */
+/**
+ * The default limit on states in a convergence check. This many states and their transitions fit in a few gigabytes.
+ */
 const convergenceStatesDefault = 4_000_000;
 
 /** Explores the worlds in turn, and reports each violation when it is found. */

@@ -5,9 +5,9 @@ import type * as FastCheck from 'fast-check';
 import type { InputSources } from '../custom/run-functions.ts';
 import { randomUuid } from '../random.ts';
 
-// Random text would never name an existing row, so most values come from the tables: from a column with the field's
-// name, or else from a key. The rest come from small sets, so that calls collide. The caller checks each input against
-// the schema.
+// Generates inputs for an application's functions. Random text would never name an existing row, so most values come
+// from the tables: from a column with the field's name, or else from a key. The rest come from small sets, so that
+// calls collide. The caller checks each input against the schema.
 
 type Schema = z.core.$ZodType;
 
@@ -22,7 +22,7 @@ interface Check {
   readonly pattern?: RegExp;
 }
 
-/** Ends a recursive schema. */
+/** The nesting depth at which generated values stop growing, so that a recursive schema ends. */
 const depthMax = 6;
 const dayMs = 86_400_000;
 
@@ -96,7 +96,8 @@ export class InputGenerator {
         return inner(def.in._zod.def.type === 'transform' ? def.out : def.in);
       case 'lazy':
         return inner(def.getter());
-      // Bytes are the only class without a schema of its own that an input can hold.
+      // Assume that a custom schema means `Uint8Array`. It is the only class that an input can hold and that has no zod
+      // type of its own.
       case 'custom':
         return Uint8Array.from(many(() => randomInt(random, 0, 255)));
       case 'any':
@@ -107,7 +108,10 @@ export class InputGenerator {
     }
   }
 
-  /** A value that a table holds now. Undefined if there is none, and also by chance. */
+  /**
+   * Picks a value for the field from the tables' current rows. Returns undefined if there is none, and sometimes at
+   * random, so that the caller generates a new value.
+   */
   private stored(field: string, type: 'string' | 'number'): unknown {
     const { random, rowsOf } = this.sources;
     const named = this.tables.filter(({ columns }) => Object.hasOwn(columns, field)).map(({ name }) => [name, field]);

@@ -218,7 +218,9 @@ function pageOf(run: RecordedRun, replay: string, { size, original }: Schedule, 
   return renderReport(buildReport({ run, replay, facts }), page);
 }
 
-/** Returns null if only `tsc` has run, so that the page's script is missing. */
+/**
+ * Loads the script and style of the HTML report. Returns null if they are missing, as after a build with `tsc` alone.
+ */
 function loadPage(): PageParts | null {
   const { resolve: find } = createRequire(import.meta.url);
   const read = (name: string): string => readFileSync(find(`@kimberlite/sim/report-page/${name}`), 'utf8');

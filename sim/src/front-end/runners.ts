@@ -24,7 +24,7 @@ export interface WorkerRunner extends Runner {
 /** Executes runs in worker threads. A run fails if its thread dies or it does not end. */
 export function createWorkerRunner(options: CampaignOptions, width: number): WorkerRunner {
   countArraysAsHeap();
-  // By package name, because this module may be part of the CLI's bundle.
+  // Resolve the worker by package name. A relative path would break when this module is part of the CLI's bundle.
   const script = createRequire(import.meta.url).resolve('@kimberlite/sim/worker');
   const idle: Worker[] = [];
   const workers = new Set<Worker>();

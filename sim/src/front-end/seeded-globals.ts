@@ -5,7 +5,10 @@ import { randomUuid } from '../random.ts';
 
 type Replacement = readonly [owner: object, name: string, value: unknown];
 
-/** What the replacements read. They outlive a seed, because a package that loads once may keep a reference to one. */
+/**
+ * The randomness and time that the replaced globals, such as `Math.random`, read. One object serves all seeds, because
+ * a package that loads only once may keep a reference to a replaced function.
+ */
 export const seeded = { random: seedRandom(0), nowMs: (): number => 0 };
 
 function randomness(): Replacement[] {

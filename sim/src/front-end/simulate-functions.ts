@@ -33,7 +33,10 @@ type Simulation = Pick<FunctionsRunOptions, 'functions' | 'schema' | 'setup' | '
 
 /** Inputs that are generated for one call until the schema accepts one. */
 const attemptsMax = 30;
-/** Calls in a row without such an input, after which the module must supply the inputs. */
+/**
+ * After this many calls in a row for which no valid input could be generated, the simulation stops and asks that the
+ * module supply its own inputs.
+ */
 const missesMax = 10;
 /** The time limit of a handler. It is far above a node's, so that a busy machine does not change a run. */
 const handlerTimeoutMs = 5_000;

@@ -53,8 +53,8 @@ function modelsOf(ledger: TenantLedger, world: World, fail: Fail): readonly Chec
 }
 
 /**
- * Passes to a model only what concerns its tenant. Clients report to the first cluster, where every tenant ends the
- * run.
+ * Wraps a tenant's checker for one cluster, so that it receives only that tenant's events. Client events reach it only
+ * through the first cluster, where every tenant ends the run.
  */
 function atSite(site: number, ledger: TenantLedger, model: Checker): Checker {
   const { tenantId } = ledger;
@@ -71,7 +71,10 @@ function atSite(site: number, ledger: TenantLedger, model: Checker): Checker {
   };
 }
 
-/** Each cluster has its own checkers of replication and storage. The models of the workloads follow their tenants. */
+/**
+ * The checkers of a run with two clusters. Each cluster has its own checkers of replication and storage, while each
+ * workload's model follows its tenant from one cluster to the other.
+ */
 export class FleetCheckers {
   readonly tenants = new Map<TenantLedger, readonly Checker[]>();
   private readonly workload: WorkloadOptions;
@@ -81,7 +84,7 @@ export class FleetCheckers {
     this.workload = workload;
   }
 
-  /** Call it for the first cluster, and then for the second. */
+  /** Creates one cluster's checkers. Call it for the first cluster, and then for the second. */
   readonly create = (world: World, fail: Fail): readonly Checker[] =>
     createCheckers(world, fail, (ledger, reference) => {
       const site = this.references.push(reference) - 1;

@@ -6,7 +6,7 @@ import type { Cluster } from '../environment/cluster.ts';
 /** The first client number of the movers, above those of the workload's clients and watchers. */
 const firstClientNumber = 10_000;
 const timeoutUs = 1_500_000;
-/** A part is this much older than the source's state when the mover gets it, at most. */
+/** The longest delay between reading a part of the tenant's data at the source and delivering it to the mover. */
 const partDelayUsMax = 5_000;
 
 export type Answered = (answer: MoveAnswer) => void;
@@ -61,7 +61,10 @@ export class MoverLinks {
     });
   }
 
-  /** Stands in for the node's route. Any replica may answer, however far it lags. */
+  /**
+   * Simulates the HTTP route from which a mover fetches the next part of the tenant's data. Unless the mover asks for
+   * the primary, any replica may answer, however far it lags.
+   */
   part({ cursor, from }: Extract<MoveRequest, { readonly type: 'part' }>, bytesMax: number, answered: Answered): void {
     const { cluster, random } = this;
     const replica = from === 'primary' ? cluster.primary : cluster.state(randomPick(random, cluster.machines).replica);

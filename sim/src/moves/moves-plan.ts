@@ -16,7 +16,7 @@ export interface MovesPlan {
   readonly tenants: readonly number[];
   /** The kinds of fault in the second cluster. */
   readonly faults: readonly FaultKind[];
-  /** The size that a part aims for. */
+  /** The target size of each part in which a tenant's data is copied. */
   readonly partBytes: number;
   /** How far all clocks of the second cluster are ahead. */
   readonly clockLeadUs: number;
@@ -28,8 +28,9 @@ export interface MovesPlan {
 export const movingTenantsMax = 3;
 
 /**
- * A move needs the newest protocol version, and endpoints that stay valid. The checkers must see a release before its
- * activation, and they ignore what a replica with corrupted memory executes.
+ * The faults that are disabled when tenants move. A move needs the newest protocol version (no `upgrade`) and stable
+ * endpoints (no `change-members`). The checkers must see the source release a tenant before the target activates it,
+ * but they ignore a replica with corrupted memory (no `flip-state`).
  */
 export const faultsWithoutMoves: readonly FaultKind[] = ['upgrade', 'change-members', 'flip-state'];
 
@@ -52,14 +53,14 @@ export const tenantsOf = ({
 /** Adds a second cluster to a plan. `random` is a stream of its own, so other plans do not depend on these draws. */
 export function withMoves(random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
   const suited = (kinds: readonly FaultKind[]) => kinds.filter((kind) => !faultsWithoutMoves.includes(kind));
-  // Every run has timers, leases, retries, watches and a second tenant.
+  // Make sure that every run with moves has timers, leases, retries, watches and a second tenant.
   const second = tenantsOf(plan.workload).length === 1 && { programRate: 0.3 };
   const workload = { deliveryRate: 0.2, leases: 1, ...second, ...plan.workload, sharedRate: 0.1 };
   const tenants = shuffled(random, tenantsOf(workload));
   return {
     ...plan,
     faults: suited(plan.faults),
-    // Only the SDK follows a tenant.
+    // Use only SDK clients, because the plain client cannot follow a tenant to another cluster.
     clients: plan.clients.map(() => 'sdk'),
     workload,
     watchers: plan.watchers ?? 1,

@@ -35,14 +35,14 @@ const lateCommandUsMax = 3_000_000;
 const documentPartFactor = 16;
 const moversMax = 3;
 /**
- * The share of movers whose fence ends too soon, and its lengths. Writes can then pass between the last part and the
- * release.
+ * The share of movers whose fence, which blocks the tenant's writes at the source, expires too soon, and the lengths of
+ * such fences. Writes can then commit between the last copied part and the tenant's release.
  */
 const shortFence = { rate: 0.3, ms: [1, 10, 100] } as const;
 const abortRate = 0.25;
 /**
- * Makes mishaps rarer while copying. That stage takes most of a move's steps, and would otherwise get most of its
- * mishaps.
+ * Scales down the chance that a mover is killed, duplicated or aborted while it copies. Copying takes most of a move's
+ * steps, and would otherwise get most of these faults.
  */
 const copyingMishapFactor = 0.05;
 const unfinishedPhases: ReadonlySet<unknown> = new Set(['leaving', 'released', 'arriving']);
@@ -51,8 +51,8 @@ const isCopying = (request: MoveRequest): boolean =>
   request.type === 'command' ? ['store', 'confirm'].includes(request.command.step) : request.type !== 'record';
 
 /**
- * Moves one tenant there and back with the shipped mover, which it kills, resumes, duplicates and aborts. It also
- * freezes it.
+ * Moves one tenant to the other cluster and back with the production mover, which it randomly kills, resumes,
+ * duplicates and aborts. It also freezes the tenant at times.
  */
 export class Operator {
   lastNote = '';
@@ -87,7 +87,10 @@ export class Operator {
     this.within(pauseUsMax.betweenFreezes, () => this.freeze());
   }
 
-  /** Ends the mishaps. The tenant moves on until it has been away, and is back in the first cluster. */
+  /**
+   * Stops disrupting the movers. Moves continue until the tenant has left the first cluster at least once and is back
+   * in it.
+   */
   calm(): void {
     this.isCalm = true;
   }
@@ -112,7 +115,8 @@ export class Operator {
 
   private nextMove(): void {
     const { exists, home, arrivals, tenantId } = this.options.ledger;
-    // A late command can leave the beginning of a move that no mover continues.
+    // Check that neither cluster has an unfinished move. A killed mover's delayed command can begin a move that no
+    // mover continues.
     const isTidy = this.options.clusters.every(
       ({ primary }) => primary !== null && !unfinishedPhases.has(moveStatus(primary.state, tenantId)?.phase),
     );

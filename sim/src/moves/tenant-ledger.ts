@@ -132,7 +132,8 @@ export class TenantLedger implements LedgerView {
       return false;
     }
     const code = outcome.ok ? null : outcome.error.code;
-    // Misbehaving clients also call a cluster that has never had the tenant.
+    // Allow TenantNotFound from a cluster that has never had the tenant, because misbehaving clients call that cluster
+    // too.
     const isUnknown = code === 'TenantNotFound' && site !== this.home && this.arrivals.size === 0;
     const expect = (holds: boolean, although: string): void => {
       if (!holds)
@@ -154,12 +155,13 @@ export class TenantLedger implements LedgerView {
     const isSkipped = outcome.result !== undefined && 'skipped' in outcome.result && outcome.result.skipped === true;
     if (command.type === 'CreateTenant') this.exists = true;
     else if (command.type === 'FreezeTenant') this.isFrozen = command.frozen;
-    // An attempt that began before the freeze still records its end.
+    // A frozen tenant still accepts AdvanceActions, which records the end of an action's attempt that began before the
+    // freeze.
     else expect(!this.isFrozen || isSkipped || command.type === 'AdvanceActions', 'the tenant is frozen');
     return true;
   }
 
-  /** A step that is repeated succeeds too, and changes nothing. */
+  /** Tracks a successful step of a move. A repeated step also succeeds, but must not change the tracked state again. */
   private onStep(site: number, entry: LedgerEntry, command: MoveTenant): void {
     const { move, step } = command;
     const contentsAt = (position: number) => contentsOf(this.references[site]?.at(position), this.tenantId);

@@ -219,7 +219,7 @@ export type FaultAction =
       readonly replica: number;
       readonly forUs: number;
     }
-  /** A client violates the session rules at this replica. */
+  /** A client sends this replica requests that violate the session rules. */
   | { readonly atUs: number; readonly kind: 'rude-client'; readonly replica: number }
   /** After `leadUs`, each session sends a full window of requests. Together they overflow the primary's queue. */
   | {

@@ -3,9 +3,12 @@ import type { ActionOf } from './action.ts';
 import { everyBit, headerRecordBytes, type KeptRecord, superblockCopyBytes } from './damage-budget.ts';
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
-/** The most outages of one machine that may be waiting for a disk call. */
+/** The most crashes of one machine that may be armed at once, each waiting for a certain disk call. */
 export const outagesMax = 3;
-/** The delay from the trapped call to the power loss. It is shorter than any disk latency. */
+/**
+ * The delay from the disk call that triggers a power loss to the loss itself. It is shorter than any disk latency, so
+ * the call is still in progress.
+ */
 const trapDelayUs = 1;
 /** The delay before restarting a process that exited on a read error. */
 const rebootUs = 150_000;
@@ -68,7 +71,8 @@ export function failCall(
 }
 
 /**
- * A full disk must not stop the process. On even-numbered replicas the limit is a quota, which `free` does not report.
+ * Fills the replica's disk for a while, which must not stop the process. On even-numbered replicas the limit is a
+ * quota, which `free` does not report.
  */
 export function fillDisk(world: FaultWorld, { kind, replica, forUs }: ActionOf<'full-disk'>): ActionEffect {
   const storage = world.cluster.machines[replica]?.storage;

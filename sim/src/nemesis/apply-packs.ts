@@ -5,7 +5,7 @@ import type { ActionOf } from './action.ts';
 import { outagesMax } from './apply-disk.ts';
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
-/** How soon damage that is not possible yet is tried again. */
+/** How long to wait before trying again to damage a pack, if none can be damaged safely yet. */
 const retryUs = 200_000;
 /** An upper bound on the frame that precedes a segment in a pack. */
 const frameBytesMax = 16;
@@ -14,7 +14,7 @@ const tailBytes = 40;
 
 type PackDamage = ActionOf<'rot-segment' | 'lose-pack'>;
 
-/** Damage that has not been done yet, and the copies that it puts at risk. */
+/** Planned damage to a pack: `strike` inflicts it, and `hits` lists the segment copies that it may destroy. */
 interface Blow {
   readonly hits: readonly SegmentCopy[];
   readonly strike: () => void;
@@ -105,7 +105,10 @@ function blowAt(storage: SimDisk, copy: SegmentCopy, pack: readonly SegmentCopy[
   }
 }
 
-/** Segments are not aligned, so a sector may hold several. One that reaches into the index affects them all. */
+/**
+ * Returns the segments that are affected if the sector at offset `at` fails. Segments are not aligned, so a sector may
+ * hold several. A sector that overlaps the pack's index affects all of them.
+ */
 function inSector(pack: readonly SegmentCopy[], at: number): readonly SegmentCopy[] {
   const from = at - (at % simSectorBytes);
   const to = from + simSectorBytes;

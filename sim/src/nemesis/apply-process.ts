@@ -37,10 +37,13 @@ function pause({ cluster, later }: FaultWorld, replica: number, forUs: number): 
   return 'struck';
 }
 
-/** A handover takes at most 1.5 seconds, but a pause may delay it. */
+/** How long a graceful stop may take. A handover takes at most 1.5 seconds, but a pause may delay it. */
 const stopWithinUs = 8_000_000;
 
-/** How far apart a primary's notice to its clients, its transfer and its stop can be. */
+/**
+ * The longest delay between the steps of a primary's graceful stop: notifying its clients, transferring its role, and
+ * stopping.
+ */
 const handoverStepUsMax = 50_000;
 
 /**
@@ -102,7 +105,8 @@ export function crashInViewChange(world: FaultWorld, { replica, calls, forUs }: 
   const machine = cluster.machines[replica];
   if (machine === undefined) return 'nothing';
   const before = cluster.whenTurned;
-  // A later hook may wrap this one. It then cannot be removed, so it disarms itself.
+  // This flag makes the hook fire only once. Removing the hook is not always possible, because a later hook may have
+  // wrapped it.
   let isArmed = true;
   const hook: NonNullable<typeof before> = (who, state) => {
     before?.(who, state);

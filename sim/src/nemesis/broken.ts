@@ -20,7 +20,7 @@ export function breakFor(cluster: Cluster, replica: number, how: BrokenWay): voi
         network.cut(replica, other, true);
       }
       return;
-    // It receives nothing and keeps voting for a view change, which must not disrupt its peers.
+    // The replica receives nothing and keeps voting for a view change, which must not disrupt its peers.
     case 'deaf':
       for (const other of others) network.cut(other, replica, true);
       return;

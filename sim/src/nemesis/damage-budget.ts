@@ -67,11 +67,14 @@ export class DamageBudget {
 
   /** Whether the replica's machine may be lost with all of its data. */
   mayLoseMachine(replica: number): boolean {
-    // During a membership change, a new member may still need data that only this replica and the leaving ones have.
+    // Allow no loss during a membership change, because a new member may still need data that only this replica and the
+    // leaving ones have.
     return this.isWeak(replica) && this.groups().length === 1;
   }
 
-  /** Whether the group keeps a quorum even if all of its weak voters fail. */
+  /**
+   * Whether the group keeps a quorum even if all of its weak voters, whose disks may take any detectable damage, fail.
+   */
   toleratesWeakVoters({ voters }: Pick<Group, 'voters'>): boolean {
     const weak = voters.filter((replica) => this.isWeak(replica)).length;
     return this.exceeded || weak <= Math.ceil(voters.length / 2) - 1;
@@ -111,11 +114,13 @@ export class DamageBudget {
     const storage = this.cluster.machines[replica]?.storage;
     if (storage === undefined || offset >= storage.sizeOf(file)) return false;
     if (file === 'superblock') return this.exceeded || this.hasFourCopies(replica);
-    // Only weak replicas may lose a checkpoint, because no other copy is known to be intact.
+    // Damage a checkpoint only on a weak replica, one of the minority whose data is expendable. No other copy of a
+    // checkpoint is known to be intact.
     if (isCheckpoint(file)) return this.exceeded || this.isWeak(replica);
     if (offset < fileHeaderBytes) return true;
     if (file.startsWith('headers')) {
-      // An unused slot is still recognised as unused with one bit flipped.
+      // Allow damage to an unused slot on any replica, because recovery still recognises it as unused with one bit
+      // flipped.
       const slot = storage.bytesAt(file, offset - (offset % headerRecordBytes), headerRecordBytes);
       return this.exceeded || this.isWeak(replica) || (slot !== undefined && isZero(slot));
     }
@@ -135,7 +140,7 @@ export class DamageBudget {
 
   /**
    * Returns a test for whether a segment may be lost from this pack. Checkpoints share segments, so an older one is no
-   * substitute: another lasting voter must have a copy, or on a sole voter another pack.
+   * substitute: another voter that stays in the group must have a copy. A sole voter must have a copy in another pack.
    */
   dispensableIn(replica: number, file: string): (name: Checksum) => boolean {
     if (this.exceeded || this.isWeak(replica)) return () => true;

@@ -5,7 +5,7 @@ import type { ActionOf } from './action.ts';
 import type { DamageBudget } from './damage-budget.ts';
 import { mayJoin } from './membership.ts';
 
-/** A group rarely shrinks below this many voters, because losing one would then stop it. */
+/** The drawn changes rarely shrink a group below this many voters, because a smaller group tolerates no failure. */
 const votersMin = 3;
 /** A group with at least this many voters usually shrinks. */
 const votersMax = 5;
@@ -28,7 +28,7 @@ export function drawChange(
   const leaves = randomPick(random, randomChance(random, 0.15) ? members : voters);
   const wanted = ((): Pick<ActionOf<'change-members'>, 'joins' | 'leaves'> => {
     const roll = randomInt(random, 0, 9);
-    // A sole voter is the primary, which cannot be replaced.
+    // Draw a replacement only if there are several voters. A sole voter is the primary, which cannot be replaced.
     if (joins !== null && roll < 3 && voters.length > 1) return { joins, leaves };
     const floor = randomChance(random, 0.2) ? 1 : votersMin;
     const grows = voters.length < floor || (voters.length < votersMax ? roll < 7 : roll < 4);

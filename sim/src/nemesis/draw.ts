@@ -19,7 +19,7 @@ export function drawFaults(random: RandomState, nodes: number): readonly FaultKi
   const rate = randomPick(random, [0.05, 0.1, 0.2, 0.35]);
   const possible = faultKinds.filter((kind) => !isSegmentFault(kind) && nodes >= (faultTraits[kind].nodesMin ?? 1));
   const drawn = new Set(possible.filter((kind) => randomChance(random, rate * (faultTraits[kind].weight ?? 1))));
-  // Most bugs involve a view change.
+  // Usually add a fault that forces a view change, because most bugs involve one.
   if (randomChance(random, 0.7))
     drawn.add(
       randomPick(
@@ -136,7 +136,7 @@ export class FaultDraws {
       case 'failed-sync':
       case 'failed-write':
         return [{ kind, atUs, replica, forUs }];
-      // Long enough for the log to need a new file.
+      // Keep the disk full long enough for the log to need a new file.
       case 'full-disk':
         return [{ kind, atUs, replica, forUs: 3_000_000 + 2 * forUs }];
       case 'slow-disk':
@@ -148,7 +148,8 @@ export class FaultDraws {
       case 'rot-checkpoint':
       case 'bad-sector':
         return this.damage(kind, atUs, forUs);
-      // A restart makes about 20 reads, so a lower rate might fail none in an entire run.
+      // Restart the replica so that it reads its disk. A restart makes only about 20 reads, so a rate below these might
+      // fail none in an entire run.
       case 'read-errors':
         return this.onWeak((weak) => [
           { kind, atUs, replica: weak, rate: randomPick(random, [0.01, 0.03, 0.1]), forUs: 500_000 + forUs },
@@ -159,15 +160,15 @@ export class FaultDraws {
         return this.onWeak((weak) => this.misplace(kind, atUs, weak, forUs));
       case 'superblock-astray': {
         const fate = randomPick(random, ['lost', 'misdirected'] as const);
-        // A superblock is written when the view changes.
+        // Also force a view change, so that there is a superblock write to lose or misdirect.
         return this.onWeak((weak) => [{ kind, atUs, replica: weak, fate }, ...this.forceViewChange(atUs)]);
       }
       case 'slow-reads':
         return [{ kind, atUs, replica, readUs: randomPick(random, [200, 1_000, 5_000]), forUs: 500_000 + 2 * forUs }];
       case 'rot-segment':
       case 'lose-pack':
-        // If members can change, damage only weak replicas. The replica that has the other copy of a segment may be
-        // about to leave.
+        // If members can change, damage only weak replicas, the minority whose data is expendable. The replica that has
+        // the other copy of a segment may be about to leave.
         return this.plan.faults.includes('change-members')
           ? this.onWeak((weak) => this.damagePacks(kind, atUs, weak, forUs))
           : this.damagePacks(kind, atUs, replica, forUs);
@@ -225,7 +226,7 @@ export class FaultDraws {
     return this.cluster.primary?.self ?? null;
   }
 
-  /** Favours the primary, where faults have the most effect. */
+  /** Picks the replica for a fault. It favours the primary, where faults have the most effect. */
   private victim(): number {
     const primary = this.primary();
     if (primary !== null && randomChance(this.random, 0.5)) return primary;
@@ -245,7 +246,10 @@ export class FaultDraws {
     return [{ kind, atUs, links, periodUs, forUs: Math.max(forUs, 4 * periodUs) }];
   }
 
-  /** Half of the time, upgrades every outdated machine, because the version rises only after the last one. */
+  /**
+   * Upgrades the machine `first`, and half of the time every other outdated machine too. The cluster's protocol version
+   * rises only once all are upgraded.
+   */
   private upgrade(atUs: number, first: number, forUs: number): readonly FaultAction[] {
     const rest = this.everyone().filter((replica) => replica !== first && this.cluster.releases.isOutdated(replica));
     const replicas = randomChance(this.random, 0.5) ? [first, ...rest] : [first];
@@ -284,7 +288,10 @@ export class FaultDraws {
     }));
   }
 
-  /** Keeps the last weak member, and enough voters, until every fault that needs them has been injected. */
+  /**
+   * Draws a membership change that does not rule out a fault still to come. While such a fault needs them, it keeps
+   * enough voters and at least one weak member, whose data is expendable.
+   */
   private changeMembers(atUs: number): readonly FaultAction[] {
     const { cluster, budget, random, plan } = this;
     const { voters } = cluster.group;
@@ -303,7 +310,7 @@ export class FaultDraws {
     return weak.length === 0 ? [] : make(randomPick(this.random, weak));
   }
 
-  /** Usually adds a restart, so that recovery finds the damage. */
+  /** Draws damage to a disk, and usually a restart too, so that recovery finds the damage. */
   private damage(kind: DamageKind, atUs: number, forUs: number): readonly FaultAction[] {
     const { cluster, budget, random } = this;
     const action = drawDamage({ cluster, budget, random, atUs }, kind);
@@ -312,7 +319,9 @@ export class FaultDraws {
     return randomChance(random, 0.7) ? [action, restart] : [action];
   }
 
-  /** Sometimes adds a restart, which empties the cache. */
+  /**
+   * Draws damage to a replica's packs, and sometimes a restart too, which empties the cache so that the packs are read.
+   */
   private damagePacks(
     kind: 'rot-segment' | 'lose-pack',
     atUs: number,

@@ -102,7 +102,10 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
   }
 }
 
-/** The corruption ends if its page is evicted and read again. */
+/**
+ * Corrupts an outcome that is stored for an idempotency key. The corruption ends if its page is evicted from the cache
+ * and read again.
+ */
 function flipOutcome(state: KernelState, pick: number): Gone | null {
   const window = cursorAt(state.idempotency, pick);
   const outcome = window === null ? null : nth(window.value.outcomes, pick);
@@ -140,7 +143,10 @@ function flipRow(state: KernelState, part: 'row' | 'row-version' | 'row-hash', p
   };
 }
 
-/** An overwritten row is copied to the change log, without its hash, and stays there until the log is trimmed. */
+/**
+ * Whether the change log holds the corrupted row. An overwritten row is copied there, without its hash, and stays until
+ * that log is trimmed.
+ */
 function isInChanges({ changes }: KernelState, isDamaged: (row: RowView | null) => boolean): boolean {
   for (const at = changes.ascend(); at.key !== undefined; at.next()) {
     for (const { before } of changesOf(at.value)) if (isDamaged(before)) return true;
@@ -187,12 +193,15 @@ const overwritable: ReadonlySet<FlipPart> = new Set([
   'other-row',
 ]);
 /**
- * The kinds of corruption that only a comparison with peers may reveal. A replica that stays broken takes part in no
- * comparison.
+ * The kinds of corruption that only a comparison with peers may reveal. They are not injected into a replica that will
+ * stay down or cut off after the faults, because it compares nothing.
  */
 const comparedOnly: ReadonlySet<FlipPart> = new Set(['other-row', 'row-hash']);
 
-/** A shorter fault phase executes too few ops for a comparison, which happens at every 64th op and when idle. */
+/**
+ * The shortest fault phase that executes enough ops for replicas to compare their state hashes, which they do at every
+ * 64th op and when idle.
+ */
 const comparisonSeconds = 10;
 
 export const flipPartsWithin = (seconds: number): readonly FlipPart[] =>
@@ -203,14 +212,16 @@ export function flipState(
   { replica, part, pick }: ActionOf<'flip-state'>,
 ): ActionEffect {
   const state = cluster.state(replica);
-  // A majority must stay correct, and the checkers handle one corrupted replica at a time.
+  // Corrupt at most one replica, and only in a cluster of three or more. A majority must stay correct, and the checkers
+  // handle one corrupted replica at a time.
   if (state === undefined || cluster.nodes < 3 || cluster.flips.size > 0 || !budget.isWeak(replica)) return 'nothing';
   const isHealthy = state.status === 'normal' && state.execution.stateLoaded && state.stateSync.syncing === null;
   if (!isHealthy || state.state.position === 0 || state.divergence.quarantine !== null) return 'nothing';
   // Skip a replica with a partly applied op. That op continues from a later state than the one to be corrupted.
   if (state.execution.partial !== null) return 'nothing';
   if (comparedOnly.has(part) && isLeftBroken(replica)) return 'nothing';
-  // A corrupted primary's answers are withheld, so too few ops would commit for a comparison.
+  // Do not make the primary diverge. The simulator would withhold its answers, so too few ops would commit for the
+  // replicas to compare their state hashes.
   if (part === 'other-row' && replicaStatus(state).role === 'primary') return 'nothing';
   const found = flip(state, part, pick);
   if (found === null) return 'nothing';

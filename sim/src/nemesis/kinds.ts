@@ -1,6 +1,6 @@
 /**
- * The faults that need packs on disk. Other faults can prevent those, so a run with other faults does not fail as
- * `hollow` if these never strike.
+ * The faults that need packs on disk. Other faults can keep packs from being written, so a run that also has other
+ * faults does not fail if these never take effect.
  */
 export const segmentFaultKinds = ['slow-reads', 'rot-segment', 'lose-pack', 'crash-in-packs'] as const;
 
@@ -82,12 +82,12 @@ interface Traits {
   readonly weight?: number;
   /** Likely to cause a view change. */
   readonly forcesViewChange?: true;
-  /** Targets only weak replicas, so the group must have one. */
+  /** The fault targets only weak replicas, the minority whose data is expendable, so the group must contain one. */
   readonly needsWeak?: true;
 }
 
 const peers: Traits = { nodesMin: 2 };
-/** Needs a group that tolerates one failure. */
+/** The traits of a fault that destroys a replica's data, and so needs a group that tolerates one failure. */
 const weak: Traits = { nodesMin: 3, needsWeak: true };
 const ambientPeers: Traits = { ambient: true, nodesMin: 2 };
 

@@ -23,7 +23,7 @@ interface Recorded {
 export function loseHead(world: FaultWorld, action: ActionOf<'lose-head'>): ActionEffect {
   const { cluster, budget } = world;
   const { replica } = action;
-  // A restarted replica asks for a start_view, which is the one to replay.
+  // Restart the backup so that it asks for a start_view, which is recorded here and replayed later.
   if (!budget.isWeak(replica) || !takeDown(world, replica, rebootUs)) return 'nothing';
   let recorded: Recorded | null = null;
   const tap = (to: number, frame: Uint8Array): void => {
@@ -60,7 +60,10 @@ function appendedSince(
   return records;
 }
 
-/** Returns false, and does nothing, while the backup has no op to lose. */
+/**
+ * Crashes the backup, destroys the ops that it appended since the recorded start_view, and replays that message.
+ * Returns false, and does nothing, if there are no such ops yet.
+ */
 function strike(
   world: FaultWorld,
   { kind, replica, forUs }: ActionOf<'lose-head'>,
@@ -73,7 +76,8 @@ function strike(
   takeDown(world, replica, rebootUs, 'nothing');
   for (const record of records) destroyRecord(cluster.machineFor(replica).storage, record);
   world.struck(kind);
-  // The primary must not receive the new boot's request, or its answer would restore the head.
+  // Cut the link to the primary. Otherwise the restarted backup would request a fresh start_view, and learn its true
+  // log head from it.
   cluster.network.cut(replica, primary, true);
   const hasBooted = (): boolean => cluster.state(replica) !== undefined;
   poll(world, hasBooted, () => {

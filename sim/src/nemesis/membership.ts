@@ -13,7 +13,7 @@ import type { ActionEffect, FaultWorld } from './world.ts';
 /** The delay between attempts, and the wait for an answer before retrying, possibly at another primary. */
 const retryUs = 200_000;
 const answerTimeoutUs = 2_000_000;
-/** The operator gives up after this long, because a guard may refuse the change permanently. */
+/** The operator gives up after this long, because the primary's safety checks may refuse the change permanently. */
 const timeoutUs = 6_000_000;
 /** After this many refusals to remove the primary itself, the operator asks it to hand over. */
 const refusalsBeforeTransfer = 2;
@@ -76,7 +76,10 @@ class Operator {
     return null;
   }
 
-  /** Whether the resulting voters tolerate their weak replicas. The group may have changed since the draw. */
+  /**
+   * Whether the voters after this change keep a quorum without the weak replicas, whose disks may be damaged. It is
+   * checked again here because the group may have changed since the change was drawn.
+   */
   private isTolerable(change: MemberChange, { voters }: Group): boolean {
     switch (change.type) {
       case 'add':

@@ -13,7 +13,10 @@ export interface Flip {
 }
 
 interface Open extends Flip {
-  /** When the process began to have time to detect it. Null after a crash, when it may be in a checkpoint. */
+  /**
+   * When the deadline for detecting the corruption started to run. Null after a crash, because the corruption may then
+   * return from a checkpoint, where the replica's own check cannot find it.
+   */
   sinceUs: number | null;
   /** The replica has since loaded a state that matches its peers'. */
   isRestored: boolean;
@@ -23,7 +26,9 @@ interface Open extends Flip {
   isGoneNow: boolean;
 }
 
-/** Longer than a replica takes to check all of its state. */
+/**
+ * The time within which a replica must detect its corrupted memory. It is longer than a check of all its state takes.
+ */
 const findsWithinUs = 3_000_000;
 
 /**
@@ -61,7 +66,10 @@ export class Flips {
     this.open.set(replica, { ...flip, sinceUs: nowUs, isRestored: false, matchesPeers: false, isGoneNow: false });
   }
 
-  /** Reopens a corruption that reached a checkpoint before it was overwritten. False if the replica never had one. */
+  /**
+   * Marks the replica as corrupted again, because an earlier corruption reached a checkpoint before it was overwritten
+   * in memory. Returns false if the replica was never corrupted.
+   */
   leftInCheckpoint(replica: number, nowUs: number): boolean {
     if (!this.ever.has(replica)) return false;
     this.begin(replica, { part: 'checkpoint', isSelfDetected: false, mayBeOverwritten: false, isGone: null }, nowUs);

@@ -31,7 +31,10 @@ export class Nemesis {
   private readonly world: FaultWorld;
   private readonly random: RandomState;
   private readonly draws: FaultDraws;
-  /** Indexed by replica. Created on demand for machines that are added later. */
+  /**
+   * The faults that wait for a disk call, indexed by replica. Entries are created on demand for machines that are added
+   * later.
+   */
   private readonly traps: DiskTraps[] = [];
   private readonly excuses: Set<Excuse>[] = [];
   private readonly script: readonly FaultAction[] | null;
@@ -160,13 +163,15 @@ export class Nemesis {
       // If damage exceeded the budget, a replica may refuse to run with an error. A failed assertion is still a bug.
       if (this.budget.exceeded) return !(error instanceof AssertionError);
       if (!isSimulatedDiskError(error)) return false;
-      // The disk call failed before the faults ended, and the process exits only now.
+      // Restart the process without failing the run. Its disk call failed before the faults ended, and it has only now
+      // exited.
       cluster.scheduler.after(restartUs, () => cluster.boot(replica));
       return true;
     };
     this.restoreAll();
     for (const { replica } of plan.broken) this.leaveBroken(replica);
-    // A lost machine may be replaced later. Its replacement must be broken in the same way.
+    // Break a replica again whenever it boots, so that the replacement of a lost machine also stays broken if the plan
+    // says so.
     cluster.whenBooted = (replica) => this.leaveBroken(replica);
   }
 
@@ -183,7 +188,8 @@ export class Nemesis {
     cluster.links.heal();
     cluster.machines.forEach((machine, index) => {
       machine.resume();
-      // A process that is stopping would exit later and never be restarted.
+      // Crash a process that is stopping, so that it can boot now. It would otherwise exit later and never be
+      // restarted.
       if (machine.host?.phase === 'stopping' || machine.host?.phase === 'stopped') cluster.crash(index);
       cluster.boot(index);
     });
@@ -257,8 +263,8 @@ export class Nemesis {
   /** Applies and records an action. Returns false, and records nothing, if it had no effect. */
   private execute(action: FaultAction): boolean {
     const { cluster } = this;
-    // A script has times but no event numbers. So events due now always run first, including those that the previous
-    // action caused.
+    // First run every event that is due now, including those that the previous action caused. A script records only
+    // times, so a replay can reproduce the order only if actions always come last.
     if (cluster.scheduler.runUntil(cluster.scheduler.nowUs, () => cluster.failure !== null)) return false;
     // Record it first: if applying it trips an assertion, the script must reproduce that failure.
     this.executed.push(action);

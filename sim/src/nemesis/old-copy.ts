@@ -6,7 +6,10 @@ import type { Scenario, Stage } from './scenario.ts';
 // peer can recognise is tolerated. The seed chooses the replica, a failover after the copy, and whether the cluster
 // keeps running.
 
-/** The guarantee: within this time, a replica's peers have saved how far it had acknowledged. */
+/**
+ * The time within which a replica's peers are guaranteed to have saved how far it had acknowledged. After that they can
+ * recognise an older copy of its disk.
+ */
 const markUs = 2_000_000;
 const patienceSeconds = 12;
 

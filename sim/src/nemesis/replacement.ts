@@ -17,7 +17,7 @@ export function loseMachine({ cluster, budget }: FaultWorld, replica: number): A
   const { group } = cluster;
   if (!membersOf(group).includes(replica) || (group.voters.includes(replica) && group.voters.length < 3))
     return 'nothing';
-  // Losing any other machine might destroy the last copy of an op.
+  // Lose only a machine that the damage budget allows. Losing another might destroy the last copy of an op.
   if (!budget.exceeded && !budget.mayLoseMachine(replica)) return 'nothing';
   machine.storage.nextCrashKeeps = 'nothing';
   cluster.crash(replica);
@@ -31,7 +31,10 @@ export function loseMachine({ cluster, budget }: FaultWorld, replica: number): A
 class Operator {
   private readonly cluster: Cluster;
   private readonly replica: number;
-  /** Only the answer to the latest attempt counts, because a later fence may have superseded an earlier one. */
+  /**
+   * Counts the replacement requests. Only the answer to the latest is used, because a later request may have superseded
+   * the incarnation that an earlier one was given.
+   */
   private attempt = 0;
 
   constructor(cluster: Cluster, replica: number) {

@@ -39,13 +39,17 @@ export class Stage {
   constructor(cluster: Cluster, workload: Workload) {
     this.cluster = cluster;
     this.workload = workload;
-    // Trace hashes depend on the name 'ploy', here and in `note`.
+    // Do not rename 'ploy', here or in `note`. It seeds the random stream and appears in the trace, so trace hashes
+    // depend on it.
     this.random = cluster.scheduler.random('ploy');
     cluster.network.intercept = (from, to, frame) => this.takes(from, to, frame);
     this.excuse();
   }
 
-  /** Excuses the exits that this stage causes. Call it again after other code has replaced `cluster.excuse`. */
+  /**
+   * Keeps the process exits that this scenario causes from failing the run. Call it again after other code has replaced
+   * `cluster.excuse`.
+   */
   excuse(): void {
     const { excuse } = this.cluster;
     this.cluster.excuse = (replica, error) => this.excused.has(replica) || excuse?.(replica, error) === true;
@@ -60,7 +64,10 @@ export class Stage {
     return verdict === 'pass';
   }
 
-  /** Judges every message between replicas from now on; null lets all of them pass. */
+  /**
+   * Sets the function that decides whether each message between replicas is delivered, dropped or held. Null delivers
+   * all of them.
+   */
   judge(verdict: Judge | null): void {
     this.verdict = verdict;
   }
@@ -74,7 +81,7 @@ export class Stage {
     for (const { from, to, frame } of this.held.splice(0)) this.send(from, to, frame);
   }
 
-  /** Sends a frame, such as a recorded one, without consulting the judge. */
+  /** Sends a frame, such as a recorded one, and bypasses the filter that `judge` has set. */
   send(from: number, to: number, frame: Uint8Array): void {
     const { verdict } = this;
     this.verdict = null;
@@ -211,7 +218,7 @@ export class Stage {
     return true;
   }
 
-  /** Fails the next sync of the replica's disk, and excuses the resulting exit. */
+  /** Fails the next sync of the replica's disk. The process then exits, which does not fail the run. */
   failNextSync(replica: number): void {
     const { cluster } = this;
     const storage = cluster.machines[replica]?.storage;
@@ -227,7 +234,9 @@ export class Stage {
     });
   }
 
-  /** Empties the directory of a machine that is down, and excuses its refusal to start. */
+  /**
+   * Empties the directory of a machine that is down. The replica then refuses to start, which does not fail the run.
+   */
   wipe(replica: number): void {
     this.cluster.machines[replica]?.storage.wipe();
     this.excused.add(replica);
@@ -268,7 +277,9 @@ export class Stage {
     this.note(`${prefix} of ${replica} slower by ${factor}`);
   }
 
-  /** Sets the latency of each call just before it is drawn. */
+  /**
+   * Hooks the disk's writes and syncs, so that each uses the latency factor that `slow` gives for its file's prefix.
+   */
   private watchFiles(replica: number, slow: Map<string, number>): void {
     const storage = this.cluster.machines[replica]?.storage;
     if (storage === undefined) return;

@@ -3,15 +3,21 @@ import type { RunOptions } from '../options.ts';
 import type { Judge, Scenario, Stage } from './scenario.ts';
 
 // A backup returns after its peers have trimmed their logs, and everything that it fetches is slow while writes
-// continue. It must catch up with one state sync, and the primary must then trim what it held. The checks read only
-// messages.
+// continue. It must catch up with one state sync, and the primary must then trim the log that it retained for the
+// backup. The checks read only messages.
 
 const checkpointInterval = 8;
 /** How many ops the backup misses. That is more than a peer keeps in memory, so the backup cannot repair its log. */
 const missedOps = 80;
-/** Each stage of the transfer lasts for at least this many checkpoints. Peers keep only two for themselves. */
+/**
+ * Each stage of the transfer lasts for at least this many checkpoints. A peer normally keeps only two, so it must
+ * retain the one being fetched on purpose.
+ */
 const checkpointsPerStage = 4;
-/** Each answer waits up to this long, which is well below the time after which a peer counts as silent. */
+/**
+ * Each answer to the syncing backup is delayed by `min` plus up to `spread`. That is well below the time after which
+ * the backup gives up on a peer.
+ */
 const delayUs = { min: 100_000, spread: 300_000 } as const;
 const patienceSeconds = 8;
 
@@ -23,10 +29,10 @@ class Transfer {
   slow: readonly Message['type'][] = [];
   /** The checksums of the checkpoints that the backup has requested. */
   readonly targets = new Set<string>();
-  /** From the primary's heartbeats. */
+  /** The commit number and the highest trimmed op in the primary's latest heartbeat. */
   commit = 0;
   trimmed = 0;
-  /** From the backup's answers. It is 0 during the sync. */
+  /** The applied op that the backup last reported. It is 0 during the sync. */
   applied = 0;
   private readonly stage: Stage;
   private readonly backup: number;

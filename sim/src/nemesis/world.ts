@@ -17,11 +17,14 @@ export interface FaultWorld {
   readonly cluster: Cluster;
   readonly workload: FaultWorkload;
   readonly budget: DamageBudget;
-  /** The traps of a replica's disk, or null if there is no such replica. */
+  /** The faults that wait for a call to this replica's disk, or null if there is no such replica. */
   readonly traps: (replica: number) => DiskTraps | null;
   /** Runs `then` after a delay, unless the faults have stopped by then, which restores everything anyway. */
   readonly later: (us: number, then: () => void) => void;
-  /** The excuses of a replica. All are called when its process fails, and each may schedule a restart. */
+  /**
+   * The callbacks that decide whether an injected fault explains this replica's exit. All are called when its process
+   * fails, and each may schedule a restart.
+   */
   readonly excuses: (replica: number) => Set<Excuse>;
   /** Whether the replica stays broken after the faults stop. */
   readonly isLeftBroken: (replica: number) => boolean;

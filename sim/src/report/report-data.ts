@@ -5,7 +5,10 @@ import type { ReplicaSummary } from './run-event.ts';
 
 /** The first number of a row is an index into this list. */
 export const rowKinds = [
-  /** dtUs · from · to · family · label · detail · bytes */
+  /**
+   * The remaining columns (`dtUs` is the time since the previous row): dtUs · from · to · family · label · detail ·
+   * bytes
+   */
   'sent',
   /** dtUs · from · to · row of its `sent`, or -1 · copy · state, or -1 · family · label */
   'received',
@@ -21,11 +24,11 @@ export const rowKinds = [
   'paused',
   'down',
   'executed',
-  /** detail: id of the call. */
+  /** In these rows, the `detail` column is the call's id. */
   'called',
   'returned',
   'connection',
-  /** detail: how long, in microseconds, or -1. */
+  /** In this row, the `detail` column is the fault's duration in microseconds, or -1 if it has none. */
   'fault',
   'journal',
   'note',

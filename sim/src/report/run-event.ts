@@ -111,7 +111,7 @@ export type RunEvent = At &
         readonly from: Party;
         readonly to: Party;
         readonly message: MessageSummary;
-        /** 1 for the first arrival of this transmission. */
+        /** Counts the arrivals of this transmission: 1 for the first, and more for duplicates. */
         readonly copy: number;
       } & Turn)
     | {

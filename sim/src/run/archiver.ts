@@ -7,7 +7,7 @@ import { type FaultKind, faultKinds } from '../nemesis/kinds.ts';
 import type { RunOptions } from '../options.ts';
 import type { RunPlan } from '../plan.ts';
 
-/** The share of freely planned runs that have an archiver. */
+/** The share of runs that have an archiver, among those whose options leave the plan to the seed. */
 const runsRate = 0.2;
 const pollUs = 20_000;
 /**
@@ -18,7 +18,10 @@ const batch = { opsMax: 32, bytesMax: 1_048_576 } as const;
 /** The archiver accepts a gap in the log after this many refusals in a row. */
 const refusalsMax = 10;
 
-/** These damage held files, or make a checkpoint fail, after which a replica frees all the space that it can. */
+/**
+ * The faults under which a replica may lose log files that it retains for the archiver. They damage those files, or
+ * make a checkpoint fail, after which a replica frees all the space that it can.
+ */
 const excusingFaults: readonly FaultKind[] = [
   ...faultKinds.slice(faultKinds.indexOf('rot'), faultKinds.indexOf('lose-machine')),
   'full-disk',
@@ -27,7 +30,10 @@ const excusingFaults: readonly FaultKind[] = [
   'lose-pack',
 ];
 
-/** `random` is a stream of its own, so that the plan does not depend on this draw. */
+/**
+ * Adds an archiver to some plans. `random` must be a separate stream, so that this draw does not shift the plan's other
+ * draws.
+ */
 export function withArchiver(random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
   const isFree =
     (options.plan ?? options.faults ?? options.seconds ?? options.ploy ?? options.startVersion) === undefined;
@@ -43,7 +49,9 @@ export class Archiver {
   private readonly judge: HeldLog;
   private readonly cluster: () => Cluster;
   private readonly mayLoseFiles: boolean;
-  /** By replica: what a node saves in its data directory. */
+  /**
+   * By replica: the record of which ops it must retain for the archiver. A real node saves this in its data directory.
+   */
   private readonly holds = new Map<number, LogHold & { afterOp: number }>();
   private last: PrepareHeader | undefined;
   private refusals = 0;

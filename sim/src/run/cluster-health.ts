@@ -40,7 +40,8 @@ export class ClusterHealth {
     const { healthy } = this;
     const [first] = healthy;
     if (first === undefined || healthy.length !== this.expectedCount) return false;
-    // Replacing a lost machine commits an op, even if the replacement stays broken.
+    // The cluster has not converged while a lost machine awaits replacement. Replacing it commits another op, even if
+    // the replacement stays broken.
     if (this.cluster.lost.size > 0) return false;
     if (this.isDeafReplicaAhead(first.view) || this.willUpgrade) return false;
     const isAgreed = healthy.every(
@@ -54,12 +55,13 @@ export class ClusterHealth {
         state.applied === state.commit &&
         state.machine.stateHash(state.state) === first.machine.stateHash(first.state),
     );
-    // A new primary may be about to propose an op of its own.
+    // Also require that the primary has no op of its own queued, which a new primary may be about to propose.
     return isAgreed && (this.cluster.primary?.members.queue.length ?? 0) === 0;
   }
 
   /**
-   * A replica that can only send, such as a fresh replacement, may be in a later view. Its peers will follow it there.
+   * Whether a replica that can send but not receive is in a later view, as a fresh replacement may be. Its peers will
+   * then still follow it to that view.
    */
   private isDeafReplicaAhead(view: number): boolean {
     return this.cluster.states.some((state) => this.isDeaf(state.self) && state.view > view);
@@ -70,8 +72,9 @@ export class ClusterHealth {
   }
 
   /**
-   * Whether every member has reported a newer protocol version, so that an upgrade op is coming. A deaf replica may
-   * have reported just before it broke. That report expires, because the replica answers no heartbeat.
+   * Whether every member has reported a newer protocol version, so that an upgrade op is coming. A replica that can no
+   * longer receive may have reported just before it broke. That report expires, because the replica answers no
+   * heartbeat.
    */
   private get willUpgrade(): boolean {
     const { group, states, scheduler } = this.cluster;

@@ -21,8 +21,8 @@ const refusalsInARow = 4;
 /** The time allowed for one command: several times what freeing space and a failover take together. */
 const commandSecondsMax = 30;
 /**
- * Hosts read their free space four times a second. At the simulator's speed, a small disk would fill between two
- * readings.
+ * The pause between inserts. Hosts read their free space four times a second, and without a pause a small disk would
+ * fill between two readings.
  */
 const insertSeconds = 0.1;
 const crashRate = 0.15;
@@ -30,7 +30,7 @@ const crashRate = 0.15;
 const clientIndex = 20;
 
 class FullDisks {
-  /** The ids of each kind, ascending. */
+  /** The ids of the stored rows in ascending order, for each value of the `kind` column. */
   private readonly ids: number[][] = Array.from({ length: kinds }, () => []);
   private readonly harness: Harness;
   private readonly client: SdkClient;
@@ -62,7 +62,8 @@ class FullDisks {
     const full = this.rowCount;
     harness.cluster.note('phase', `the disks are full at ${full} rows`);
     while (this.rowCount > full / 2 && this.isOn) this.change();
-    // End with a small delete, because a tenant's last change stays in its history whatever the retention.
+    // End with a one-row delete. A tenant's last change stays in its history whatever the retention, so a large delete
+    // would keep its rows on disk.
     this.must({ type: 'DeleteWhere', ...target, where: {}, limit: 1 });
     for (let seconds = 0; this.isOn && !this.insert(); seconds++)
       if (seconds === commandSecondsMax)
@@ -138,7 +139,7 @@ class FullDisks {
     if (step === 'delete') ids.splice(0, count);
   }
 
-  /** The node crashes while the next command is under way. */
+  /** Schedules a crash and restart of a random node, to happen while the next command is under way. */
   private restartOne(): void {
     const { cluster } = this.harness;
     if (cluster.machines.some(({ power }) => power === 'off')) return;

@@ -59,7 +59,8 @@ function recover(harness: Harness, health: ClusterHealth): void {
     if (answered() || workload.history.isWaitedFor(lately)) {
       return reportStall(harness, 'no calls are answered after the faults stopped');
     }
-    // A shrunk run has no minimum, so that it passes once the bug is fixed.
+    // Fail for too few calls only if the plan has a minimum. A shrunk run has none, so that it passes once its bug is
+    // fixed.
     if (harness.plan.acknowledgedMin > 0) {
       return cluster.fail('hollow', 'the clients make too few calls after the faults stopped');
     }
@@ -75,12 +76,13 @@ function recover(harness: Harness, health: ClusterHealth): void {
   expectAnswers(harness, health, settledUs);
   for (const client of harness.clients) client.stop();
   harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
-  // Wait for the queues to drain. A request that its client has given up stays queued while its caller is held back
-  // after a slow handler.
+  // Wait for the request queues to drain. The primary delays a caller whose handler was slow, so a request can stay
+  // queued even after its client has given up.
   const isDrained = (): boolean => health.healthy.every(({ intake }) => intake.queue.length === 0);
   if (!isDrained() && !harness.within(patienceSeconds, () => isDrained() && health.converged()))
     return reportStall(harness, 'requests stay queued');
-  // The clients have stopped, and their leases and timers are much shorter than the timeout.
+  // Every lease and timer must now end within the timeout, because the clients have stopped and set only much shorter
+  // ones.
   const allExpired = (): boolean =>
     health.healthy.every(({ state }) => !awaitsTimer(state, [simTenant, projectTenant, ...programTenants]));
   if (!harness.within(patienceSeconds, allExpired)) return reportStall(harness, 'rows remain after their expiry time');
@@ -95,7 +97,10 @@ function recover(harness: Harness, health: ClusterHealth): void {
     reportStall(harness, 'a restored replica does not catch up');
 }
 
-/** While a broken member prevents an upgrade, a command that needs it waits, and so do its client's later calls. */
+/**
+ * Until when calls may be delayed by a pending protocol upgrade, or 0. While a broken member prevents the upgrade, a
+ * command that needs it waits, and so do its client's later calls.
+ */
 function heldUntilUs({ plan, cluster }: Harness, { healthy }: ClusterHealth): number {
   const isPending = healthy.some(({ versions }) => versions.inForce < versions.range.newest);
   return isPending && plan.broken.length > 0 ? cluster.upgradeWaitEndUs : 0;
@@ -104,11 +109,12 @@ function heldUntilUs({ plan, cluster }: Harness, { healthy }: ClusterHealth): nu
 /** Fails the run if a call timed out although the cluster had recovered in time to answer it. */
 function expectAnswers(harness: Harness, health: ClusterHealth, settledUs: number): void {
   const { cluster, workload, plan } = harness;
-  // A session flood may evict a session, which ends its calls.
+  // Skip the check after a session flood, which may have evicted a client's session and so ended its calls.
   if (harness.nemesis.fired.has('session-flood')) return;
   const servingUs = Math.max(settledUs, heldUntilUs(harness, health));
   const inTime = servingUs + reconnectUs + plan.broken.length * brokenPrimaryUs - plan.giveUpUs;
-  // A call that ended sooner than its timeout did so because an older call timed out and ended the session.
+  // Count only calls that waited for their full timeout. A call can also end sooner, when an older call times out and
+  // ends the session.
   const hasTimedOut = (invokedUs: number, returnedUs: number): boolean =>
     invokedUs >= inTime && returnedUs >= settledUs && returnedUs - invokedUs >= plan.giveUpUs;
   for (const { kind, program, invokedUs, returnedUs } of workload.programs?.unanswered ?? []) {
@@ -148,7 +154,10 @@ function expectWatched(harness: Harness, health: ClusterHealth): void {
   for (const watcher of harness.watchers) watcher.driver.stop();
 }
 
-/** Every live query must become current without a request, and a write must then be released in time. */
+/**
+ * Checks that every live query becomes current by itself. A write that then waits for its client's live queries must
+ * resolve before its timeout.
+ */
 function expectLiveResults(harness: Harness, health: ClusterHealth): void {
   const { cluster, liveClients, plan } = harness;
   const position = positionOf(health);

@@ -43,7 +43,8 @@ export const sizeOf = (result: RunResult): Size => ({
   nodes: result.plan.nodes,
 });
 
-// Weights in events: one fault, client or node fewer is worth a slightly longer run.
+// What each fault, client and node adds to a run's size, measured in events. The shrinker thus accepts a slightly
+// longer run if it has one of them fewer.
 const eventsPerAction = 30;
 const eventsPerClient = 30;
 const eventsPerNode = 60;
@@ -71,7 +72,10 @@ function fingerprint({ kind, message }: Failure): string {
   return `${kind} ${first.replaceAll(/[0-9a-f]{8,}|\d+/g, '#')}`;
 }
 
-/** Found by the same checker: a smaller run that fails in another way explains nothing. */
+/**
+ * Whether two failures have the same `fingerprint`. The shrinker requires this, because a smaller run that fails in
+ * another way does not explain the original failure.
+ */
 export const isSameFailure = (a: Failure, b: Failure | null): boolean =>
   b !== null && fingerprint(a) === fingerprint(b);
 

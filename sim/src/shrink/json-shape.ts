@@ -32,7 +32,7 @@ export const orNull =
   (value, at) =>
     value === null ? ok(null) : shape(value, at);
 
-/** May be left out of its object. */
+/** Makes a field optional: the returned shape also accepts undefined. */
 export const optional =
   <T>(shape: Shape<T>): Shape<T | undefined> =>
   (value, at) =>
@@ -75,6 +75,6 @@ export const objectOf =
       if (!read.ok) return read;
       if (read.value !== undefined) made[key] = read.value;
     }
-    // Every field was read by its own shape, and `Shapes` has one for each field of T.
+    // The cast is safe: every field was validated by its own shape, and `Shapes` has one for each field of T.
     return ok(made as T);
   };

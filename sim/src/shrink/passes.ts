@@ -96,9 +96,15 @@ function* time(smallest: () => Smallest): Proposals {
 const soonUs = 50_000;
 /** Time from the end of that fault to the end of the fault phase, for failures that appear only afterwards. */
 const aftermathUs = 200_000;
-/** A single fault has its effect within a few timeouts. */
+/**
+ * The most events in a run that tries one fault alone. Few are needed, because a single fault has its effect within a
+ * few protocol timeouts.
+ */
 const singleFaultEventsMax = 2_000;
-/** A think time long enough for those timeouts to fit in `singleFaultEventsMax` events. */
+/**
+ * The clients' pause between calls when one fault is tried alone. It is long, so that a few protocol timeouts pass
+ * within `singleFaultEventsMax` events.
+ */
 const quietThinkUs = 100_000;
 
 const durationUs = (action: FaultAction): number => ('forUs' in action ? action.forUs : 0);
@@ -191,7 +197,7 @@ function* clients(smallest: () => Smallest): Proposals {
   }
 }
 
-/** Fewer calls, and simpler ones. */
+/** Proposes runs in which the clients make fewer or simpler calls. */
 function* calls(smallest: () => Smallest): Proposals {
   const change = (by: (workload: WorkloadOptions) => Partial<WorkloadOptions>): Proposal => {
     const { candidate } = smallest();
@@ -240,7 +246,7 @@ function* faultTiming(smallest: () => Smallest): Proposals {
   }
 }
 
-/** Other seeds under the same plan may fail sooner. */
+/** How many other seeds to try with the same plan, because one of them may fail sooner. */
 const seedsTried = 12;
 function* seeds(smallest: () => Smallest): Proposals {
   const first = smallest().candidate.seed;

@@ -81,7 +81,8 @@ export function* shrink(
     return true;
   };
 
-  // Shrinking cannot explain a run that failed because it proved too little.
+  // Do not shrink a run that failed because too little happened in it, or because it was cut short. A smaller run would
+  // explain nothing.
   const isShrinkable = failure.kind !== 'hollow' && failure.kind !== 'undecided';
   for (let round = 0; isShrinkable && round < roundsMax; round++) {
     const before = weightOf(smallest.size);

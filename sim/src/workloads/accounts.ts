@@ -7,8 +7,8 @@ import type { ClusterClient, CommandEnd } from '../clients/cluster-client.ts';
 import { submitMutation } from './function-calls.ts';
 import { Setup } from './setup.ts';
 
-// What an application with sign-in sends beside its rows: releases, sign-outs, and payments whose keys remember only a
-// commit.
+// A workload of the commands that an application with sign-in sends besides row writes: code releases, sign-outs, and
+// payments whose idempotency keys allow a retry after a rejection.
 
 export const accountTenant = 100_008;
 export const releaseRowNames: readonly string[] = ['head', ...[...'abc'].map((digit) => digit.repeat(32))];
@@ -35,7 +35,10 @@ export const accountFunctions: Functions = {
   pay: mutation(z.null(), ({ tx }) => (tx.table(table).deleteWhere(credit).count > 0 ? {} : reject('NoCredit'))),
 };
 
-/** `CommandInput` is a released union, which lacks the commands of protocol version 5. */
+/**
+ * Adds the commands of protocol version 5 to `CommandInput`. That public union lacks them, because it must stay as it
+ * was released.
+ */
 type Input = CommandInput | Extract<ClientCommand, { readonly type: 'SignOut' | 'StoreRelease' }>;
 
 /** Draws the commands for the checkers `releases`, `sign-outs` and `idempotency`. */
@@ -44,7 +47,10 @@ export class Accounts {
   private readonly random: RandomState;
   private readonly fail: Fail;
   private readonly answered: () => void;
-  /** The latest known version of the row `head`. Deploys race for it. */
+  /**
+   * The latest known version of the `head` row among the stored releases. Each deploy requires this version, so
+   * concurrent deploys conflict.
+   */
   private head = 0;
   private payments = 0;
 
@@ -96,7 +102,10 @@ export class Accounts {
     return { type: 'Invoke', tenantId, name: 'signOut', input };
   };
 
-  /** A payment takes the one credit, and is rejected while there is none. */
+  /**
+   * Draws a payment, or sometimes restores the single `credit` row. A payment deletes that row, and is rejected while
+   * it is missing.
+   */
   private readonly drawPayment = (): CommandInput => {
     if (randomChance(this.random, 0.2)) return { type: 'Upsert', tenantId, table, row: credit };
     const number = Math.floor(this.payments++ / usesOfKey);

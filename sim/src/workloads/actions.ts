@@ -14,13 +14,19 @@ export const actionNames = ['mail', 'charge'] as const;
 
 const start = z.object({ name: z.enum(actionNames), id: z.number(), attempts: z.number(), afterMs: z.number() });
 const endings = ['commit', 'commit', 'commit', 'reject', 'throw', 'bad-write'] as const;
-/** `by` describes the caller of a call through a gateway. */
+/**
+ * The input of the mutation `begin`: the actions to start, and how the mutation ends. `by` describes the caller if the
+ * call came through a gateway.
+ */
 const beginning = z.object({ starts: z.array(start), ending: z.enum(endings), by: z.string().optional() });
 
 /** What the mutation returns for each action that it has started. */
 export type Started = z.infer<typeof start> & { readonly runId: string; readonly by?: string };
 
-/** The simulated port stands in for the actions' handlers. */
+/**
+ * Defines the mutation `begin` and the actions that it starts. The actions' handlers are empty, because
+ * `simulatedActions` simulates their runs.
+ */
 export function actionFunctions(sandbox: SimSandbox): Functions {
   const stoodIn = action(z.number(), () => undefined);
   return defineFunctions({

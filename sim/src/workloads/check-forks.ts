@@ -3,10 +3,14 @@ import { Fork, type KernelState, type Parsed, type Recording, runOf } from '@kim
 import type { OpInFlight, ProposedOp, ProposedRequest } from '@kimberlite/vsr';
 import type { KernelStateMachine } from '@kimberlite/wire';
 
-// A stale fork costs only conflicts, which clients retry, so no other checker would notice a primary that keeps one too
-// long.
+// A primary runs mutations on a fork: a private copy of the state that includes the ops in flight. This file detects a
+// primary that keeps using an outdated fork. No other checker would notice, because that causes only conflicts, which
+// clients retry.
 
-/** Null unless the log will apply the request, and it has nothing but calls. */
+/**
+ * Returns the request's mutation calls as they were logged. Null if the request will not be applied, or if it also has
+ * other commands.
+ */
 function callsOf(machine: KernelStateMachine, request: ProposedRequest, version: number): Parsed[] | null {
   const logged = machine.loggedOf(request, version);
   if (!logged.ok || request.isSkipped === true || request.isHalted === true) return null;
@@ -15,7 +19,10 @@ function callsOf(machine: KernelStateMachine, request: ProposedRequest, version:
   return calls.length === commands.length && calls.every(({ result }) => result !== undefined) ? calls : null;
 }
 
-/** Returns false if the op has an outcome that a primary need not foresee. */
+/**
+ * Applies an op in flight to the fork. Returns false if the primary's own fork need not reflect the op, as when it has
+ * a plain command, a replay or a conflict.
+ */
 function applyOp(machine: KernelStateMachine, fork: Fork, { requests, version }: OpInFlight): boolean {
   const isForeseen = (call: Parsed): boolean => {
     const outcome = fork.applyParsed(call);
@@ -25,7 +32,10 @@ function applyOp(machine: KernelStateMachine, fork: Fork, { requests, version }:
   return requests.every((request) => callsOf(machine, request, version)?.every(isForeseen));
 }
 
-/** Whether the op's first run has another guard than it would get on a new fork, after the op in flight. */
+/**
+ * Whether the op's first mutation ran on an outdated copy of the state. It compares the state digest that the mutation
+ * logged with that of a fresh fork to which the op in flight has been applied.
+ */
 export function ranOnStaleFork(
   machine: KernelStateMachine,
   state: KernelState,

@@ -14,12 +14,15 @@ export const followedInbox = 'once-1';
 /** The longest delay of a timer. Every timer has then finished by the time the cluster must be idle. */
 const delayMsMax = 300;
 
-/** The table exists, so a timer with this write is accepted, and rejected only when it runs. */
+/**
+ * Deletes a row that never exists. Its table does exist, so a timer with this write is accepted, and rejected only when
+ * it runs.
+ */
 const rejectedWrite = { type: 'Delete', table: 'rows', key: { id: 0 } } as const;
 
 /**
- * Whether a row has yet to expire or a timer or an action to run. Finished timers, failed actions, sign-outs and rows
- * that a reference keeps stay for longer than a run lasts.
+ * Whether a row has yet to expire or a timer or an action to run. It ignores what expires only long after a run: the
+ * records of finished timers, failed actions and sign-outs, and rows whose expiry a reference has postponed.
  */
 export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): boolean {
   const tables = tenantIds.flatMap((tenantId) => {

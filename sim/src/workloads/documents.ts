@@ -19,7 +19,10 @@ export interface DocumentOptions {
 const tenantId = 100_004;
 export { tenantId as documentTenant };
 const target = { tenantId, table: 'documents' } as const;
-/** A long common prefix leaves a branch room for few keys, so that a small table has several levels. */
+/**
+ * A long prefix for every key. Few such keys fit in an inner node of the table's tree, so even a small table has
+ * several levels.
+ */
 const pathPrefix = '/folder'.repeat(120);
 /** Now and then a row is larger than a segment usually is. */
 const bodyBytes = { usualMax: 1_500, large: 20_000, largeRate: 0.02 } as const;
@@ -80,7 +83,10 @@ export class Documents {
     });
   }
 
-  /** Every protocol version accepts single writes, so an upgrade finds rows to convert. */
+  /**
+   * Writes the next rows of the initial data, each with its own Upsert. Even the oldest protocol version accepts those,
+   * so an upgrade has rows to convert.
+   */
   private fill(client: ClusterClient, done: () => void): void {
     let waiting = rowsPerFill;
     for (let i = 0; i < rowsPerFill; i++)

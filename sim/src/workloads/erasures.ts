@@ -4,7 +4,10 @@ import type { ClusterClient } from '../clients/cluster-client.ts';
 /** A value that only this short-lived tenant holds. */
 export const secretOf = (tenantId: number): string => `~secret-${tenantId}~`;
 
-/** Creates a tenant with one row, then erases it. Stops early if a write might still reach the log later. */
+/**
+ * Creates a tenant with one row, then erases it. It skips the erasure if any write went unanswered, because that write
+ * could still put the secret into the log afterwards.
+ */
 export function createAndErase(
   client: ClusterClient,
   tenantId: number,

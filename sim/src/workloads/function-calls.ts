@@ -3,8 +3,8 @@ import type { Fail } from '../checkers/checker.ts';
 import { type ClusterClient, type CommandEnd, mustRepeat } from '../clients/cluster-client.ts';
 
 /**
- * A mutation sees the calls before it, so it is repeated only after a slow op or a failover. More attempts mean that it
- * starves.
+ * The most attempts at one mutation before it counts as starved. A mutation sees the writes of the calls before it, so
+ * it should need a retry only after a slow op or a failover.
  */
 const mutationAttemptsMax = 30;
 

@@ -21,13 +21,21 @@ import { actionTenants, drawStarts } from './actions.ts';
 import { describeCaller, type Note } from './gateway-functions.ts';
 import type { Workload } from './workload.ts';
 
-/** A call of `count` or `peek`, or of their private twins, that has ended. */
+/**
+ * A finished call through a gateway, to the mutation `count`, the query `peek`, or the non-public variant of either.
+ */
 export interface GatewayCall {
   readonly tenantId: number;
   readonly note: Note;
-  /** How many equal calls its attempt has made before. Null unless it has an idempotency key. */
+  /**
+   * How many identical calls the same attempt of an action made before this one. Null unless the call has an
+   * idempotency key.
+   */
   readonly repeats: number | null;
-  /** It must take effect after this position, or for a query at it. */
+  /**
+   * A mutation must commit after this position, and a query must include it. It is the highest position acknowledged
+   * when the call began, or 0 for a local read or a started action's mutation.
+   */
   readonly floor: number;
   readonly result: CallResult;
 }
@@ -143,7 +151,7 @@ export class GatewayCalls {
     });
   }
 
-  /** `level` is null for a mutation. */
+  /** Sends an encoded call through the machine's gateway. `level` is a query's read level, or null for a mutation. */
   private send(origin: Origin, packed: Uint8Array, level: ReadLevel | null, done: (result: CallResult) => void): void {
     const { machine, tenantId, caller, timeoutMs } = origin;
     const { host } = machine;
@@ -151,7 +159,8 @@ export class GatewayCalls {
     if (flights === undefined) return;
     const settle = (result: CallResult): void => {
       this.isPending.delete(call);
-      // The rest of an input runs after a crash, but nothing leaves the node.
+      // Ignore the result if the machine has crashed. The simulator still runs the rest of the interrupted input, but a
+      // real caller would get nothing.
       if (machine.host !== host) return;
       const { position = 0 } =
         result.type === 'outcome' ? result.outcome : result.type === 'answer' ? result.answer : {};

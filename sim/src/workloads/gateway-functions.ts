@@ -11,7 +11,7 @@ import type { CommandInput } from '@kimberlite/kernel';
 
 /** The input of a call through a gateway. */
 export interface Note {
-  /** Unique, except that all calls of a started action have its `runId`. */
+  /** Identifies the call. It is unique, except that all calls of one started action use that action's `runId`. */
   readonly id: string;
   /** The role and id of the caller that the handler must see. */
   readonly by: string;

@@ -3,7 +3,7 @@ import type { CommandInput, WriteCommandInput } from '@kimberlite/kernel';
 import type { ClusterClient } from '../clients/cluster-client.ts';
 
 export const jobTable = 'jobs';
-/** A guarded increment stops at this many attempts. */
+/** The limit on a job's attempt counter. The update that increments the counter is conditional on staying within it. */
 export const attemptsMax = 3;
 
 /** The share of steps that use an idempotency key. The next step, by any client, repeats the command. */

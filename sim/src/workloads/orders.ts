@@ -33,7 +33,10 @@ const largeRows = workRowsMax + 40;
 
 export const ttlMsMax = 400;
 
-/** Whether the table has rows that expire, and the kernel has postponed them all. */
+/**
+ * Whether the table has expiring rows, and the kernel has postponed the expiry of each because another row references
+ * it.
+ */
 export function onlyPostponed(state: KernelState, tenantId: number, table: string): boolean {
   const answer = query(state, { tenantId, table, where: { id: { gt: 0 } }, select: ['$expiresAt'] });
   const expiries = answer.ok ? answer.value.rows.flatMap((row) => (row['$expiresAt'] as number | null) ?? []) : [];
@@ -57,7 +60,10 @@ export class Orders {
     this.setup = this.drawSetup();
   }
 
-  /** False for most steps while the tables cannot be created, so that the other workloads use them. */
+  /**
+   * Whether this workload takes the client's next step. While its tables cannot be created yet, it leaves most steps to
+   * the other workloads.
+   */
   takesStep(): boolean {
     return !this.isPremature || randomChance(this.random, prematureRate);
   }
@@ -88,7 +94,10 @@ export class Orders {
     return { parent: { columns: ['parentId'], table, onDelete } };
   }
 
-  /** A buyer's parent is another buyer. */
+  /**
+   * Draws the commands that create the tables. Each table references the one before it, and `buyers`, the first,
+   * references itself.
+   */
   private drawSetup(): readonly CommandInput[] {
     const { tenantId } = this;
     const status = { type: 'text?', values: statuses.slice(0, 2) } as const;

@@ -33,7 +33,7 @@ interface Made {
   readonly kind: 'mutation' | 'query' | 'transaction';
   readonly tenantId: number;
   readonly program: Program;
-  /** The highest position that any of these calls had received when this one began. */
+  /** The highest position that any call of this workload had received when this call began. */
   readonly floor: number;
   /**
    * Like the floor above, but from the calls of the same tenant only. Tenants on different clusters have unrelated
@@ -65,7 +65,10 @@ export interface ProgramCallsOptions {
 type Issue = (ended: () => void) => void;
 type Finish = (end: ProgramEnd) => void;
 
-/** A client's transaction can lose any number of races, because the simulated client does not back off. */
+/**
+ * How often a client tries a transaction that conflicts. Giving up is not a failure: the simulated client does not back
+ * off, so it can lose any number of races.
+ */
 const transactionAttemptsMax = 4;
 const keyedRate = 0.15;
 const burstCallsMax = 10;
@@ -130,7 +133,8 @@ export class ProgramCalls {
     this.options = options;
     this.random = options.scheduler.random('programs');
     this.programs = new Programs(this.random);
-    // The last command succeeds only once the protocol version in force has functions.
+    // End the setup with a command that succeeds only once the protocol version in force has functions, so that the
+    // workload waits for that version.
     const probe: CommandInput = { type: 'Transaction', tenantId: programTenants[0] ?? 0, commands: [], result: '' };
     this.setup = new Setup([...setup, probe], this.random);
   }
@@ -185,7 +189,9 @@ export class ProgramCalls {
     issue(0);
   }
 
-  /** Mutations among plain writes, some of them for the other tenant. */
+  /**
+   * Sends overlapping mutations and plain writes. Most are for `mainTenant`, and a few for the workload's other tenant.
+   */
   private burst(client: ClusterClient, mainTenant: number, isActive: () => boolean, done: () => void): void {
     const { random } = this;
     const call: Issue = (ended) => {
@@ -196,7 +202,10 @@ export class ProgramCalls {
     this.overlap(Array<Issue>(randomInt(random, 3, burstCallsMax)).fill(call), 0.4, isActive, done);
   }
 
-  /** A mutation looks for a row whose insert is in flight. Random programs seldom do, because most rows exist. */
+  /**
+   * Deletes a row, then calls a mutation that reads it while its new insert is in flight. Random programs seldom hit
+   * this race, because most rows exist.
+   */
   private race(client: ClusterClient, tenantId: number, isActive: () => boolean, done: () => void): void {
     const { remove, insert, program } = this.programs.race();
     const calls: readonly Issue[] = [
@@ -254,7 +263,10 @@ export class ProgramCalls {
     );
   }
 
-  /** As `Tenant.transact` does: the first read fixes the snapshot, and the commit carries every read. */
+  /**
+   * Runs a program as a client's transaction, as `Tenant.transact` does: the first read fixes the snapshot, and the
+   * commit carries every read.
+   */
   private transact(client: ClusterClient, tenantId: number, program: Program, attempt: number, finish: Finish): void {
     const seen: number[][][] = [];
     const trace = { program, salt: randomU32(this.random), seen };

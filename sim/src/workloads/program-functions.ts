@@ -42,16 +42,25 @@ import { ticketTenant } from './tickets.ts';
 import { type ProposedOp, systemClient } from '@kimberlite/vsr';
 import { type KernelState, namedKey } from '@kimberlite/kernel';
 
-/** The share of requests that count for the wrong tenant, in half of the boots. */
+/**
+ * The share of requests that are deliberately attributed to the wrong tenant when the primary batches them. It applies
+ * in half of the boots.
+ */
 const wrongGroupRate = 0.3;
-/** The share of expansions in those boots that get the rows of the previous one. */
+/**
+ * The share of ops whose mutations deliberately run on the older state that the previous op's mutations saw. It applies
+ * in the same boots as `wrongGroupRate`.
+ */
 const laggingRate = 0.3;
 /**
  * The `inlineWorkMax` of half of the boots. A query function is then suspended after each query, as if its tables were
  * large.
  */
 const oneQueryWork = 1;
-/** The chance of one more bad release in a boot, and when and for how long it is loaded. */
+/**
+ * The chance that a boot loads one more broken release, which has no functions, and the upper limits of when and for
+ * how long.
+ */
 const badRelease = { rate: 0.6, afterUsMax: 2_000_000, forUsMax: 400_000 } as const;
 
 function read(tx: QueryTransaction, step: ReadStep): number[][] {
@@ -199,12 +208,14 @@ export function machineWithPrograms(options: ProgramMachineOptions): SimulatedSt
   const kernel = createKernelStateMachine();
   const isPublic = (_tenantId: number, name: string | null): boolean => name === null || runner.isPublic(name);
   if (randomChance(random, 0.5)) return { isPublic, ...checkingForks(withFunctions(kernel, runner), options) };
-  // Choose at random between guarding a run and checking its reads, so that both meet conflicts equally often.
+  // Choose at random how replicas validate a mutation: by a digest of the state that it ran on, or by repeating its
+  // reads. Both ways then meet conflicts equally often.
   const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
   const { weigh, expand } = machine;
   if (weigh === undefined || expand === undefined) return { isPublic, ...machine };
-  // Some boots weigh requests for the wrong tenant, or expand them on an older state. The primary then runs calls while
-  // writes to their tenant are in flight, or on old rows. That must cost only a retry.
+  // Deliberately attribute some requests to the wrong tenant (`weigh`), and run some mutations on an older state
+  // (`expand`). The primary then runs calls while writes to their tenant are in flight, or on old rows. That must cost
+  // only a retry.
   let previous: KernelState | undefined;
   const mayLag = (state: KernelState, { requests }: ProposedOp): KernelState => {
     const older = previous ?? state;

@@ -5,7 +5,10 @@ import { digestText } from '../trace.ts';
 // A program is a list of reads and writes on a few contended rows. It runs as a mutation, a query function, a timer's
 // mutation or a client's transaction, and the `serializability` checker runs it again on a model.
 
-/** Two tenants, so that the calls of one meet ops of the other. Their ids are above those of erased tenants. */
+/**
+ * The workload has two tenants, so that one tenant's calls run while the other's ops are in flight. Their ids are above
+ * those of the tenants that a run creates and erases.
+ */
 export const programTenants: readonly number[] = [100_001, 100_002];
 export const itemTable = 'items';
 /** Timers and clients' transactions have no result in the log, so they write their `Trace` to this table. */
@@ -41,7 +44,7 @@ export type Step =
   | WriteStep
   | ScheduleStep
   | { readonly type: 'cancel'; readonly timer: string }
-  /** Sends the value that a write would store. */
+  /** Sends a message that contains the value that a write at this point would store (see `valueToWrite`). */
   | { readonly type: 'send' }
   /** These reject the call, or throw, if it has read an odd number of rows. */
   | { readonly type: 'reject-if-odd' }
@@ -55,7 +58,10 @@ export interface Program {
 /** One run of a program. */
 export interface Trace {
   readonly program: Program;
-  /** Drawn again by each run, and part of every value that it writes. */
+  /**
+   * A random number that each run draws anew. Every value that the run writes depends on it, which tells two runs
+   * apart.
+   */
   readonly salt: number;
   /** The rows that each read has found, as lists of numbers. */
   readonly seen: readonly (readonly (readonly number[])[])[];
@@ -67,7 +73,10 @@ export const traceRow = (trace: Trace): { id: number; trace: string } => ({ id: 
 /** A repeating timer cancels itself in its first run after this time, so that the cluster becomes idle. */
 export const repeatsForMs = 250;
 
-/** Depends on every earlier read, so a stale read also gives a wrong write. */
+/**
+ * The value that a program writes next. It depends on all of the run's earlier reads, so a stale read also produces a
+ * wrong write.
+ */
 export const valueToWrite = ({ salt, seen }: Pick<Trace, 'salt' | 'seen'>): number =>
   digestText(JSON.stringify([salt, seen])) % 1_000_000;
 
@@ -160,7 +169,10 @@ export class Programs {
     ]);
   }
 
-  /** A timer's program always commits, so each of its runs is visible. */
+  /**
+   * Draws a step that sets a timer. The timer's program cannot be rejected, so each of its runs is visible to the
+   * checker.
+   */
   private schedule(): ScheduleStep {
     const { random } = this;
     const timing = randomPick(random, ['once', 'once', 'once', 'interval', 'cron'] as const);

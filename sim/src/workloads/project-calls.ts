@@ -126,7 +126,7 @@ export class ProjectCalls {
   private query(client: ClusterClient, isPast: boolean, done: () => void): void {
     const { written, options } = this;
     const query = this.steps.query();
-    // A projection has no history.
+    // Do not query a projection at a past position, because projections keep no history.
     const hasPast = isPast && written !== null && query.table !== taskCounts.projection;
     const at = hasPast ? { position: this.pastPosition(written.first, written.last) } : undefined;
     const asked: Query = { tenantId, ...query, ...(at && { at }) };
@@ -142,8 +142,8 @@ export class ProjectCalls {
   }
 
   /**
-   * Draws a past position. Once positions have jumped to the time of day, it picks a known one, because most numbers in
-   * between are not in the tenant's history.
+   * Draws a past position. When a tenant moves, its positions jump to the current time in microseconds. After such a
+   * jump this picks an acknowledged position, because the skipped numbers are not in the tenant's history.
    */
   private pastPosition(first: number, last: number): number {
     const { random } = this.options;

@@ -28,7 +28,8 @@ export interface Edit {
 }
 
 /**
- * A full page of a filtered query may have a cursor although no further row matches, so that cursor is not compared.
+ * Returns a page in the form that the checker compares. `more` is omitted for a full page of a filtered query, which
+ * may have a cursor although no further row matches.
  */
 export function pageOf({ where, limit }: ProjectQuery, rows: readonly object[], more: boolean): Seen {
   return where !== undefined && rows.length === limit ? { rows } : { rows, more };
@@ -63,7 +64,10 @@ function write({ tx }: MutationContext, step: ProjectWrite): number | void {
   }
 }
 
-/** Half of the handlers catch the errors of `tx`, which must end their run all the same. */
+/**
+ * Runs one step, and swallows its error if the handler has an even number of steps. This tests that an error from `tx`
+ * ends a handler's run even if the handler catches it.
+ */
 function carelessly(steps: readonly ProjectStep[], run: () => Seen): Seen {
   try {
     return run();

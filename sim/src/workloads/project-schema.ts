@@ -1,12 +1,12 @@
 import { type RandomState, randomPick } from '@kimberlite/base';
 import type { CommandInput, OnDelete } from '@kimberlite/kernel';
 
-// Four levels of related tables. Teams also form a tree, and a task refers to both a project and a team, so cascades
-// meet.
+// Four levels of related tables. Teams also form a tree, and a task refers to both a project and a team, so two
+// cascading deletes can reach the same row.
 
 export const projectTenant = 100_003;
 
-/** Parents come first. */
+/** The related tables, each listed after the tables that it references. */
 export const projectTables = ['teams', 'projects', 'tasks', 'tags'] as const;
 export type ProjectTable = (typeof projectTables)[number];
 
@@ -14,10 +14,10 @@ export interface Link {
   readonly child: ProjectTable;
   readonly column: 'parentId' | 'ownerId';
   readonly parent: ProjectTable;
-  /** What queries call the link from the child, and from the parent. */
+  /** Queries call the relation `name` on the child table, and `inverse` on the parent table. */
   readonly name: string;
   readonly inverse: string;
-  /** Each run draws one of these. */
+  /** The `onDelete` rules that this reference may have. Each run draws one. */
   readonly choices: readonly OnDelete[];
 }
 
@@ -34,7 +34,10 @@ export const links: readonly Link[] = [
   { child: 'tags', column: 'parentId', parent: 'tasks', name: 'task', inverse: 'labels', choices: neverNull },
 ];
 
-/** The key of a tag starts with its reference, which therefore has no index of its own. */
+/**
+ * Returns a table's primary key columns. The key of `tags` starts with its reference column, so that reference needs no
+ * separate index.
+ */
 export const keyColumnsOf = (table: string): readonly string[] => (table === 'tags' ? ['parentId', 'id'] : ['id']);
 
 export const columnsOf = (table: string): readonly string[] =>
@@ -72,7 +75,10 @@ function createTable(table: ProjectTable, random: RandomState): CommandInput {
   };
 }
 
-/** The tables are rejected until protocol version 3 is in force. */
+/**
+ * Draws the commands that create the tenant, tables and projection. The tables are rejected until protocol version 3 is
+ * in force.
+ */
 export const drawProjectSchema = (random: RandomState): readonly CommandInput[] => [
   { type: 'CreateTenant', tenantId: projectTenant, name: 'projects' },
   ...projectTables.map((table) => createTable(table, random)),

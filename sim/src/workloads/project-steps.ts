@@ -9,7 +9,7 @@ export type Cells = Readonly<Record<string, number | null>>;
 export type ProjectQuery = Omit<Query, 'tenantId'>;
 
 export type ProjectRead =
-  /** A query function rejects with `NotFound` if a required row is absent. */
+  /** Reads one row by key. With `isRequired`, a query function rejects with `NotFound` if the row is absent. */
   | { readonly type: 'get'; readonly table: string; readonly key: Cells; readonly isRequired?: boolean }
   /** `second-page` follows the query's cursor, if it has one. */
   | { readonly type: 'query' | 'second-page'; readonly query: ProjectQuery };
@@ -28,13 +28,19 @@ export type ProjectStep = ProjectRead | ProjectWrite;
 export const isProjectRead = (step: ProjectStep): step is ProjectRead =>
   step.type === 'get' || step.type === 'query' || step.type === 'second-page';
 
-/** Ids are drawn from so few values that writes collide, and from so many that keys are often absent. */
+/**
+ * The highest id in each table. The ranges are small enough that writes collide, and large enough that a drawn key is
+ * often absent.
+ */
 const idMax: Readonly<Record<ProjectTable, number>> = { teams: 4, projects: 5, tasks: 7, tags: 2 };
 const rankMax = 4;
 const ttlRate = 0.6;
-/** Most rows expire long after the run, so that other writes meet their expiry times. */
+/**
+ * A time to live that far outlasts a run. Most expiring rows get it, so that later writes often hit rows that have an
+ * expiry time.
+ */
 const beyondRunMs = 30 * 86_400_000;
-/** The levels of `with`, `some` and paths. */
+/** How many relations deep a drawn query may nest `with`, `some` and dotted column paths. */
 const depthMax = 2;
 
 /** The relations of a table in both directions. */
@@ -54,7 +60,10 @@ export class ProjectSteps {
     this.random = random;
   }
 
-  /** A row on each level, each under the one before, in any order. These keep the tables filled. */
+  /**
+   * Draws writes of one row for each table, each referencing the row of the table above, in random order. These keep
+   * the tables filled.
+   */
   branch(): readonly ProjectWrite[] {
     let above: Cells = { parentId: null };
     let ownerId: number | null = null;
@@ -198,7 +207,10 @@ export class ProjectSteps {
     };
   }
 
-  /** The rows of one op get different times, which fix the order in which they expire. */
+  /**
+   * Sometimes draws a time to live. Successive values differ, so that rows written in one op expire in a predictable
+   * order.
+   */
   private ttl(): { readonly ttlMs?: number } {
     if (!randomChance(this.random, ttlRate)) return {};
     const ttlMs = 1 + ((37 * ++this.serial) % ttlMsMax);

@@ -22,7 +22,10 @@ export class Setup {
     return this.created === this.commands.length;
   }
 
-  /** False for most steps while the setup cannot finish, so that the other workloads use them. */
+  /**
+   * Whether this workload takes the client's next step. While its setup cannot finish yet, it leaves most steps to the
+   * other workloads.
+   */
   takesStep(): boolean {
     return !this.isPremature || randomChance(this.random, prematureRate);
   }

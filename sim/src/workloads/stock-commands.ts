@@ -20,7 +20,10 @@ const shown = [...stockColumns, '$version'];
 const idMax = 10;
 const codeMax = 20;
 const shelves = [null, '', 'a1', 'a2', 'b1', 'é1'] as const;
-/** A run uses only this many forms of guard, so that each form meets many operands. */
+/**
+ * How many forms of `where` condition a run uses for its conditional writes. They are few, so that each form is reused
+ * with many different values.
+ */
 const guardsPerRun = 4;
 
 const textIndex = 'stock_words';
@@ -70,7 +73,10 @@ export class StockCommands {
     return { type: 'Transaction', tenantId, ...conditions, commands: shuffled(random, commands) };
   }
 
-  /** A change of the schema that must not change any result. It invalidates what was prepared for the table. */
+  /**
+   * A change of the schema that must not change any result. It invalidates the plans that the kernel has cached for the
+   * table.
+   */
   schemaChange(): CommandInput {
     const { tenantId } = this;
     return randomPick<CommandInput>(this.random, [
@@ -82,7 +88,7 @@ export class StockCommands {
     ]);
   }
 
-  /** Most of these can be answered through an index. */
+  /** Draws a query. Most of the drawn queries can be answered through an index. */
   query(): Query {
     const target = { tenantId: this.tenantId, table };
     const direction = randomPick(this.random, ['asc', 'desc'] as const);
@@ -101,7 +107,10 @@ export class StockCommands {
     return { type: 'CreateIndex', ...target, table, columns: ['shelf'], search: true, ifNotExists: true };
   }
 
-  /** A shelf is one word, so all matches rank equally and come in key order. */
+  /**
+   * Draws a text search of the `shelf` column. Each value is a single word, so all matches rank equally and come in key
+   * order.
+   */
   search(): Query {
     const text = randomPick(this.random, ['A', 'a1', 'A2', 'b1', 'E1', 'é']);
     const search = { index: textIndex, text, prefix: randomChance(this.random, 0.5) };
@@ -180,7 +189,7 @@ export class StockCommands {
     return { type: 'Publish', topic: followedTopic, message: { serial: ++this.messages, tags: ['é', null] } };
   }
 
-  /** Some rows leave out the nullable columns. */
+  /** Draws a row, which sometimes leaves out the nullable columns. */
   private row(): Row {
     const required = { id: this.int(1, idMax), count: this.count() };
     if (randomChance(this.random, 0.2)) return required;
@@ -214,7 +223,7 @@ export class StockCommands {
     return randomChance(this.random, 0.2) ? null : this.int(1, codeMax);
   }
 
-  /** Whole numbers and fractions have different encodings. */
+  /** Draws a weight. Both whole numbers and fractions occur, because they are encoded differently. */
   private weight(): number | null {
     return randomPick(this.random, [null, 1, 1.5, 2, 2.5]);
   }

@@ -20,7 +20,7 @@ export interface StockOptions {
 
 /** The share of a writing client's steps that are queries. */
 const queryRate = 0.15;
-/** The share of steps that try again to create the table. */
+/** The share of steps that try again to create the table while the protocol version in force rejects it. */
 const prematureRate = 0.2;
 const schemaChangeRate = 0.04;
 /** The share of new commands that have an idempotency key. */
@@ -43,7 +43,7 @@ export class Stock {
   private readonly schema: readonly CommandInput[];
   /** The number of schema commands that are known to have succeeded. */
   private created = 0;
-  /** Whether the latest of them was rejected, as it is under protocol version 1. */
+  /** Whether the latest schema command was rejected, as it is under protocol version 1. */
   private isPremature = false;
   private isFilled = false;
   /** A position from which the text index exists. */
@@ -60,7 +60,10 @@ export class Stock {
     this.schema = stockSchema(options.tenantId);
   }
 
-  /** False for most steps while the table cannot be created, so that the other workloads use them. */
+  /**
+   * Whether this workload takes the client's next step. While its table cannot be created yet, it leaves most steps to
+   * the other workloads.
+   */
   takesStep(): boolean {
     return !this.isPremature || randomChance(this.options.random, prematureRate);
   }
@@ -141,7 +144,10 @@ export class Stock {
     return this.queries % 4 === 0 ? { type: 'local' } : { type: 'at-least', position: this.acknowledged };
   }
 
-  /** Some reads ask for a position that no replica has reached, so that even the primary must wait. */
+  /**
+   * Reads at a random replica after an acknowledged write. Some reads ask for a position that no replica has reached,
+   * so that even the primary must wait.
+   */
   private readAfter(acknowledged: number): void {
     const { random, readAnywhere, answered } = this.options;
     const query = this.commands.query();

@@ -9,8 +9,8 @@ import type { ProjectQuery } from './project-steps.ts';
 import { Setup } from './setup.ts';
 import { type TicketStep, ticketTable as table } from './ticket-functions.ts';
 
-// One table with generated ids and uuids. Unlike those of the related tables, its schema changes alter what queries
-// show.
+// A workload on one table with generated ids and uuids. Its schema changes alter query results, unlike those in
+// `project-schema.ts`.
 
 export const ticketTenant = 100_007;
 /** Counts the tickets of each owner, or of one. */
@@ -65,7 +65,7 @@ export class Tickets {
   /** The position of the latest acknowledged command, or null before the first. */
   acknowledged: number | null = null;
   private readonly options: TicketsOptions;
-  /** The number of rows that were asked for, which is near the highest id. */
+  /** The number of rows that clients have tried to insert. It approximates the highest generated id. */
   private requested = 0;
 
   constructor(options: TicketsOptions) {

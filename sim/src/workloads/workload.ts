@@ -50,7 +50,7 @@ export interface WorkloadOptions {
   readonly deliveryRate?: number;
   /** The share of steps that write or query the indexed stock table. If set, the run also has a subscriber. */
   readonly stockRate?: number;
-  /** The share of those steps that search a text index of that table. */
+  /** The share of the stock table's steps (see `stockRate`) that search its text index. */
   readonly searchRate?: number;
   /** The share of steps that call a function or run a transaction that reads. If set, the nodes have functions. */
   readonly programRate?: number;
@@ -60,7 +60,10 @@ export interface WorkloadOptions {
   readonly projectRate?: number;
   /** The share of a writing client's steps that start actions. If set, the nodes have functions. */
   readonly actionRate?: number;
-  /** With `actionRate`: the HTTP requests in a second, to random nodes. If set, attempts call functions too. */
+  /**
+   * The HTTP requests per second that call functions at random nodes. It needs `actionRate`. If it is set, started
+   * actions call functions too.
+   */
   readonly requestsPerSecond?: number;
   /**
    * The share of a writing client's steps that generate ids, change a schema or deploy. If set, the nodes have
@@ -103,8 +106,9 @@ const setup: readonly CommandInput[] = [
 ];
 
 /**
- * The last command must always get the same rejection: first by executing, then from the stored outcome, which may have
- * passed through a checkpoint.
+ * The maintenance commands that clients send. The last creates an existing table under a fixed idempotency key, and
+ * must always get the same rejection: first by executing, then from the stored outcome, which may have passed through a
+ * checkpoint.
  */
 const chores: readonly CommandInput[] = [
   { type: 'Checkpoint' },
@@ -175,14 +179,14 @@ export class Workload {
     readonly options: WorkloadOptions;
     readonly called?: (call: Call) => void;
     readonly returned: (call: Call) => void;
-    /** Required for `stockRate`. */
+    /** The callbacks of the stock workload. Required if `stockRate` is set. */
     readonly stock?: StockPorts;
-    /** Required for `programRate`. */
+    /** Reports each finished function call or transaction to the checkers. Required if `programRate` is set. */
     readonly programEnded?: (call: ProgramCall) => void;
-    /** Required for `projectRate`. */
+    /** Reports each answer about the related tables to the checkers. Required if `projectRate` is set. */
     readonly projectAnswered?: (call: ProjectCall) => void;
     readonly documentsRead?: (read: DocumentRead) => void;
-    /** Required for `ticketRate`. */
+    /** Makes every node load the next version of the functions. Required if `ticketRate` is set. */
     readonly deploy?: () => void;
     readonly fail: Fail;
   }) {
@@ -459,7 +463,10 @@ export class Workload {
     this.continueLane(call.client, epoch);
   }
 
-  /** The checkers of read confirmation and of queries judge these reads at the replica. */
+  /**
+   * Sometimes reads a row that was just written from random replicas. The answers are ignored here, because the
+   * checkers observe them at the replica.
+   */
   private readBack({ table, key }: Call): void {
     if (!this.running || !randomChance(this.readBackRandom, this.options.readBackRate ?? 0)) return;
     const query = { tenantId: simTenant, table, where: { id: key }, select: ['value'] };
