@@ -57,7 +57,10 @@ export interface ReplicaOptions<S> {
   /** Identifies this boot. Must differ between boots. */
   readonly nonce: string;
   readonly stateMachine: StateMachine<S>;
-  /** Without it, checkpoints hold the whole state. Either all replicas of a cluster have it, or none. */
+  /**
+   * Lets the state be stored in segments on disk. If absent, each checkpoint holds the whole state. Either all replicas
+   * of a cluster have this option, or none.
+   */
   readonly segments?: ReplicaSegments<S> | undefined;
   /** The state read from the superblock. */
   readonly durable: DurableState;
@@ -67,7 +70,7 @@ export interface ReplicaOptions<S> {
   readonly history?: LogHistory | undefined;
   /** States that the replay of the log must reproduce. Otherwise `step` throws a `ReplayMismatch`. */
   readonly stateMarks?: readonly StateMark[] | undefined;
-  /** For simulations, which need a table that they can fill. Must be equal on all replicas. */
+  /** Overrides the limits of the session table, so that a simulation can fill it. Must be equal on all replicas. */
   readonly sessionLimits?: SessionLimits | undefined;
   /**
    * Overrides for individual timeouts.

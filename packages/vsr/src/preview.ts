@@ -22,7 +22,8 @@ const isFor = <S>(kept: Kept<S>, state: S, request: AppliedRequest): boolean =>
 
 /**
  * Computes the state that a replica's uncommitted ops lead to, without changing the replica. A backup needs this to
- * mark an op that a client has seen acknowledged, because it learns of the commit later than the client.
+ * record the state hash of an op that a client has seen acknowledged, because it learns of the commit later than the
+ * client.
  */
 export class Preview<S> {
   private readonly machine: StateMachine<S>;
@@ -41,7 +42,10 @@ export class Preview<S> {
     return this.machine.apply(state, request);
   };
 
-  /** The mark of the last op up to which the log is in memory. The state must be loaded. Throws what `apply` throws. */
+  /**
+   * Returns the state hash after the last op that can be applied from prepares in memory, committed or not. The state
+   * must be loaded. Throws what `apply` throws.
+   */
   mark(r: Replica<S>): StateMark {
     if (r.applied === r.head) return markOfApplied(r);
     const copy = this.copyOf(r);

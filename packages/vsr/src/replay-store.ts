@@ -15,7 +15,10 @@ import { type ReplaySegments, segmentsInMemory, type Steps, walkSegments } from 
 const cacheBytesDefault = 67_108_864;
 
 export interface ReplayStorage {
-  /** @default keeps them in memory, and cannot restore a checkpoint that refers to others */
+  /**
+   * Where the replay reads and stores segments. @default a store in memory, which cannot restore a checkpoint whose
+   * segments are on disk
+   */
   readonly segments?: ReplaySegments | undefined;
   /** Bounds the cached pages. `settle` stores the state once half as many bytes have changed. @default 64 MiB */
   readonly cacheBytes?: number | undefined;
@@ -30,7 +33,10 @@ export function asLoss(error: unknown): Result<never, string> {
 /** Stores and checks the segmented states of a replay. */
 export class ReplayStore<S> {
   readonly states: SegmentedStates<S>;
-  /** Counted since the last `adopt`. The cache does not see the changes to a map that was never stored. */
+  /**
+   * The bytes of state changed since the last `adopt`. They are counted here because the cache's own count omits any
+   * map that has never been stored.
+   */
   changedBytes = 0;
   private readonly segments: ReplaySegments;
   private readonly cacheBytes: number;
@@ -45,7 +51,7 @@ export class ReplayStore<S> {
     return this.changedBytes >= this.cacheBytes / 2;
   }
 
-  /** Proves the data against the state hash, which opening a state takes on trust. */
+  /** Reads all of a state's data and checks it against the state hash. Opening a state does not check that. */
   *verify(state: S): Steps<Result<void, string>> {
     const steps = this.states.verify?.(state);
     if (steps === undefined) return ok(undefined);

@@ -106,7 +106,10 @@ export interface Replay {
   readonly stateHash: () => string;
   /** The op up to which the applied log has requested an erasure, or op 0. */
   readonly erasure: () => ErasurePoint;
-  /** Changes with each op that removes data for an erasure: a deletion, and the first extra checkpoint after it. */
+  /**
+   * An id that changes whenever deleted data leaves the replicated state: at an op that deletes it, and at the first
+   * extra checkpoint afterwards, which removes it from the stored replies.
+   */
   readonly erasureId: () => string;
   /** Starts from a checkpoint. Call it before applying any op. */
   readonly restore: (ref: CheckpointRef) => Restoring;
@@ -118,9 +121,9 @@ export interface Replay {
   readonly settle: () => Steps<Result<void, string>>;
   /**
    * The initial checkpoint for a new cluster that continues from this state, identical for all its replicas. It has no
-   * sessions, because the clients differ. `old` continues this log's positions. `new` avoids positions that another
-   * cluster may have issued. `from` replaces the state, and must have its position. `versionMin` is the protocol
-   * version that it needs.
+   * sessions, because the clients differ. With `positions: 'old'` the cluster continues this log's positions, and with
+   * `'new'` it avoids positions that another cluster may have issued. `from` is a state to use instead of the replay's,
+   * and must be at the same position. `versionMin` is the lowest protocol version that the state needs.
    */
   readonly foundation: (
     cluster: ClusterId,

@@ -103,7 +103,7 @@ export interface Replica<S> {
   // Bookkeeping of `step`.
   /** The monotonic clock at the start of this step, in microseconds. */
   now: number;
-  /** Timers that are armed only while there is something to do. */
+  /** The names of the running timers that `armTimer` has set. Such timers run only while there is work for them. */
   armed: Set<string>;
   random: RandomState;
   /** Effects of the step that is running. */

@@ -45,8 +45,8 @@ export interface DivergenceStatus {
   /** The majority's hash at `op`. Empty if there is none to compare with. */
   readonly majority: string;
   /**
-   * Two values need an operator. `standing-still`: no majority agrees on a state. `diverged-again`: the rebuilt state
-   * diverged identically.
+   * The stage of the rebuild. Two values need an operator: `standing-still` means that no majority agrees on a state,
+   * and `diverged-again` that the rebuilt state diverged identically.
    */
   readonly progress: 'standing-still' | 'diverged-again' | 'fetching-checkpoint' | 'reading-checkpoint' | 'replaying';
   /** The quarantine ends when this op has been applied again. */
@@ -91,7 +91,8 @@ export function replicaStatus<S>(r: Replica<S>): ReplicaStatus {
     stateHash: r.machine.stateHash(r.state),
     // After a boot, `state` is the initial state until the checkpoint is loaded.
     stateHashOp: r.execution.stateLoaded ? r.applied : 0,
-    // During replay, the superblock can be ahead of the applied log.
+    // Report the higher version: during replay, the superblock may record an upgrade that has not been applied again
+    // yet.
     versionInForce: Math.max(r.versions.inForce, r.durable.versionInForce),
     versionNewest: r.versions.range.newest,
     hasUnfinishedWork: (r.machine.unfinished?.(r.state) ?? null) !== null,

@@ -14,8 +14,9 @@ export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extr
   const c = r.checkpointing;
   const due = advanceSchedule(r, header, changedBytes);
   if (due) c.passedSinceStable += 1;
-  // Wait for a quorum only if none is known to have this checkpoint or a later one. Otherwise a new primary that is
-  // catching up would block prepares because of an old checkpoint.
+  // Add the op to `due`, the checkpoints that wait for a quorum, only if no quorum is known to have this checkpoint or
+  // a later one. A full `due` list blocks prepares, so an old checkpoint in it would stall a new primary that is
+  // catching up.
   if (due && header.op > c.coveredTo && !isConverting(r)) c.due = [...c.due, header.op].slice(-dueMax);
   if (due || extra) captureCheckpoint(r, header);
 }
@@ -47,8 +48,8 @@ function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
 }
 
 /**
- * Whether replay must write the existing checkpoint at `op` again: either it is damaged, or the state needs to adopt
- * its segments.
+ * Whether replay must write the existing checkpoint at `op` again: either it is damaged, or checkpoints are stored in
+ * segments, and the state in memory learns which segments hold its data only by writing them.
  */
 function isRewrittenAt<S>(r: Replica<S>, op: number): boolean {
   const { refs, damaged } = r.checkpointing;

@@ -11,8 +11,8 @@ import { setRefs, trimTo } from './retention.ts';
 // For example, with checkpoints at ops 1,000 and 2,000, it deletes the first one and the log up to op 2,000.
 
 /**
- * Starts a requested compaction if possible. It waits for a checkpoint that is already captured, because an operator
- * who requests both means that checkpoint.
+ * Starts a requested compaction if possible. If a checkpoint is captured but unfinished, the compaction waits for it:
+ * an operator who requests a checkpoint and then a compaction wants to compact up to that checkpoint.
  */
 export function considerCompaction<S>(r: Replica<S>): void {
   const c = r.checkpointing;
@@ -24,14 +24,17 @@ export function considerCompaction<S>(r: Replica<S>): void {
     c.compaction = 'none';
     return;
   }
-  // Keep the redundant copy unless a peer could replace the newest checkpoint.
+  // Keep the older checkpoint as a fallback, unless a peer could supply the newest one if it were damaged.
   if (isSoleVoter(r) || c.damaged.size > 0 || r.durable.stable?.checksum !== newest.checksum) return;
   c.compaction = 'naming';
   if (c.refs.length > 1) setRefs(r, [newest]);
   else finishCompaction(r);
 }
 
-/** Trims the log once the superblock no longer names the older checkpoint. It runs again when a hold ends. */
+/**
+ * Trims the log once the superblock no longer names the older checkpoint. Log that is held for a peer in state sync
+ * stays, so this runs again when such a hold ends.
+ */
 export function finishCompaction<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   if (c.compaction !== 'naming') return;
@@ -43,7 +46,8 @@ export function finishCompaction<S>(r: Replica<S>): void {
   }
   const [durable, older] = r.durable.checkpoints;
   if (older !== undefined || durable?.checksum !== newest.checksum) return;
-  // Never trim past the applied op. The state may have been dropped during a hold, and its rebuild needs the log.
+  // Never trim past the applied op. While the trim waited for a syncing peer, this replica may have dropped its own
+  // state, and rebuilding that state needs the log.
   const op = limitedByHolds(r, Math.min(newest.header.op, r.applied));
   if (op >= newest.header.op) c.compaction = 'none';
   r.mark('log-compacted');

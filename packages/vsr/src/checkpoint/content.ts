@@ -67,7 +67,7 @@ export interface CheckpointContent<S> {
   readonly membership: Membership | null;
   /** The protocol version in force at the checkpoint's op. */
   readonly inForce: number;
-  /** @default noErasure */
+  /** Where in the log data was last deleted, and how far its erasure from disk was requested. @default noErasure */
   readonly erasure?: ErasureMarks;
   /** The root and the cache of a state that was opened from segments. */
   readonly opened?: { readonly root: Checksum; readonly states: SegmentedStates<S> };
@@ -177,7 +177,10 @@ export class ContentDecoder<S> {
     this.segmented = segmented;
   }
 
-  /** Decodes the next piece. `given` transfers ownership of it, as in `StateDecoder`. */
+  /**
+   * Decodes the next piece. With `given`, the caller hands over the piece's buffer, so the decoder may keep it without
+   * copying.
+   */
   push(piece: Uint8Array, given = false): Result<void, string> {
     if (this.isPastSessions) return this.pushState(piece, given);
     this.rest = this.rest.length === 0 ? piece : concatBytes([this.rest, piece]);
@@ -211,7 +214,7 @@ export class ContentDecoder<S> {
     this.lost = this.opening = this.opened = null;
   }
 
-  /** Returns null if more remains. */
+  /** Takes one step of opening the state from its root segment. Returns null if more steps are needed. */
   private openSome(root: Checksum): Result<S, string> | null {
     if (this.segmented === null) return err('the state is stored in segments, but no source of segments was given');
     try {

@@ -19,8 +19,9 @@ export function considerErasure<S>(r: Replica<S>): void {
   const { requested } = c.erasure;
   if (requested.op <= c.erasable.op || r.shutdown.stopped) return;
   if (r.stateSync.syncing !== null || !r.execution.stateLoaded || mayHaveDiverged(r)) return;
-  // Wait until `pipelineMax` more ops are applied, because any replica may hold truncated prepares of earlier views in
-  // those slots. An idle primary overwrites them with empty ops.
+  // Wait until `pipelineMax` ops after the request are applied. In those slots any replica may still have truncated
+  // prepares of earlier views on disk, which may contain the deleted data. An idle primary overwrites the slots with
+  // empty ops.
   const lastSlot = requested.op + pipelineMax;
   if (r.head < lastSlot) propose(r, new Array<SystemOp>(lastSlot - r.head).fill({ type: 'nothing' }));
   if (r.applied < lastSlot || r.superblock.flushing !== null) return;

@@ -40,7 +40,10 @@ export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: Checkpoin
   writeNext(r);
 }
 
-/** Retries later with this capture or a newer one. It cannot be dropped, because the primary may be waiting for it. */
+/**
+ * Schedules another attempt at a failed checkpoint write, with this capture or a newer one. The checkpoint cannot be
+ * skipped, because the primary stops preparing while too many checkpoints lack a quorum.
+ */
 function retryLater<S>(r: Replica<S>, capture: Capture<S>, encoding: Encoding<S> | null): void {
   if (encoding?.stored?.damage !== undefined) noteMemoryDamage(r, encoding.stored.damage);
   else if (encoding !== null && encoding.lost !== null) needSegment(r, encoding.lost, true);

@@ -17,14 +17,20 @@ export function setHold<S>(r: Replica<S>, hold: Hold): void {
 export const holdFor = <S>(r: Replica<S>, peer: number): Hold | undefined =>
   r.checkpointing.holds.find((hold) => hold.peer === peer);
 
-/** Holds the log, and the offered checkpoints unless the peer is fetching one already. */
+/**
+ * Keeps the log and the checkpoints offered to a syncing peer from being deleted. If checkpoints are already held for
+ * that peer, they stay held instead of `offered`, because it may be fetching one.
+ */
 export function holdOffered<S>(r: Replica<S>, peer: number, offered: readonly CheckpointRef[]): void {
   const known = holdFor(r, peer);
   const refs = known === undefined || known.refs.length === 0 ? offered : known.refs;
   setHold(r, { peer, refs, op: known?.op ?? r.checkpointing.trimmed, reportedOp: known?.reportedOp ?? 0, atUs: r.now });
 }
 
-/** Finds the checkpoint that a peer has chosen, and holds only that one. It must be held or named in the superblock. */
+/**
+ * Finds the checkpoint that a syncing peer has chosen to fetch, and from now on keeps only that one for the peer.
+ * Returns null if the checkpoint is neither held for some peer nor named in the superblock.
+ */
 export function holdChosen<S>(r: Replica<S>, peer: number, checksum: string): CheckpointRef | null {
   const ref = [...r.durable.checkpoints, ...heldRefs(r)].find((each) => each.checksum === checksum);
   if (ref === undefined) return null;

@@ -14,8 +14,8 @@ import { lowestKept, markOfRef, setStable } from './state.ts';
 // replica loads the older one and replays.
 
 /**
- * Deletes a checkpoint that waits for its op on a full disk. The op may never become durable, and the file occupies the
- * space needed to fetch a newer checkpoint.
+ * On a full disk, deletes a written checkpoint that is still waiting for its op to become durable in the local log.
+ * That may never happen, and the file occupies the space needed to fetch a newer checkpoint.
  */
 export function giveUpWritten<S>(r: Replica<S>): void {
   if (!r.wal.diskFull || r.checkpointing.written === null) return;
@@ -50,8 +50,9 @@ export function setRefs<S>(r: Replica<S>, refs: readonly CheckpointRef[]): void 
 }
 
 /**
- * Replaces all local checkpoints with a fetched one. The same write records that it is stable, because the log now
- * starts there and must not appear longer after a restart.
+ * Replaces all local checkpoints with a fetched one. If a quorum shares it (`isVouched`), the same superblock write
+ * records it as stable. A restart derives the log's start from the stable checkpoint, and would otherwise expect ops
+ * that this replica does not have.
  */
 export function setFetched<S>(r: Replica<S>, ref: CheckpointRef, isVouched: boolean): void {
   const c = r.checkpointing;
@@ -89,8 +90,8 @@ export function trimLog<S>(r: Replica<S>, files: boolean): void {
 }
 
 /**
- * Trims again on a full disk, so that the log learns which checkpoints are still wanted. Until it does, the file of an
- * abandoned transfer stops all reclaiming.
+ * Repeats the `trim-log` effect on a full disk, because it tells the log which checkpoints are still wanted. Until the
+ * log learns that a partly fetched checkpoint was abandoned, it cannot reclaim the space of any segment.
  */
 export function releaseUnwanted<S>(r: Replica<S>): void {
   if (r.segments.states !== null && isInForce('segments', r.versions.inForce)) trimLog(r, true);

@@ -9,7 +9,10 @@ import type { Replica } from '../replica.ts';
 // With segments the interval is fixed and counts the changed bytes if they are more, which bounds both the replay and
 // the changes in memory. For example, a command of 100 bytes that changes 10 MiB of rows counts as 10 MiB.
 
-/** Bytes of state per byte of log in an interval. Replaying a byte takes longer than loading one. */
+/**
+ * The interval is scaled so that its log is the state's size divided by this number. The log is kept smaller than the
+ * state because replaying a byte takes longer than loading one.
+ */
 const stateBytesPerLogByte = 2;
 /** The interval grows to at most this many ops, because a restart holds the header of every op that it replays. */
 const scaledOpsMax = 262_144;
@@ -18,8 +21,8 @@ const isSegmented = <S>(r: Replica<S>, version: number): boolean =>
   r.machine.segmented !== undefined && isInForce('segments', version);
 
 /**
- * Whether this op brings segments into force for a state that is too large to leave in memory until the next regular
- * checkpoint.
+ * Whether the op just applied upgraded the protocol to a version that stores the state in segments, and the state is
+ * too large to leave in memory until the next regular checkpoint.
  */
 export const startsConversion = <S>(r: Replica<S>, versionBefore: number): boolean =>
   !isSegmented(r, versionBefore) &&

@@ -66,13 +66,14 @@ export function noteStable<S>(r: Replica<S>, mark: CheckpointMark | null): void 
   const c = r.checkpointing;
   if (mark === null || mark.op <= (c.stable?.op ?? 0)) return;
   const isHere = (known: CheckpointMark | null) => c.refs.some(({ checksum }) => checksum === known?.checksum);
-  // Keep the old stable mark until the new checkpoint exists locally, because after a boot nothing else confirms the
-  // local one. Limit the wait: a slow disk may always finish checkpoints that its peers have replaced, and its log
-  // would never be trimmed.
+  // Keep the old stable mark until this replica has written the newly stable checkpoint too. After a boot, the mark is
+  // the only evidence that a quorum shares a local checkpoint. Wait for at most `passedMax` checkpoints: a slow disk
+  // may always be a checkpoint behind its peers, and its log would never be trimmed.
   if (isHere(c.stable) && !isHere(mark) && c.passedSinceStable <= passedMax) forgetDue(c, mark);
   else {
     setStable(c, mark);
-    // Persist the mark before trimming, so that the log does not appear longer after a restart.
+    // Persist the stable mark before trimming. A restart derives the log's start from it, and with the old mark would
+    // expect ops that are already trimmed.
     flush(r);
   }
   startPrepares(r);

@@ -52,8 +52,8 @@ export interface Checkpointing<S> {
   /** Regular checkpoints passed since `stable` last changed. */
   passedSinceStable: number;
   /**
-   * `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that one, and for
-   * holds.
+   * The stage of a requested compaction. `wanted`: waiting for the newest checkpoint to be stable. `naming`: waiting
+   * until the superblock names only that checkpoint, and no syncing peer needs the log before it.
    */
   compaction: 'none' | 'wanted' | 'naming';
   /** The last applied op that requested a compaction. */
@@ -67,9 +67,9 @@ export interface Checkpointing<S> {
   spareRequest: { readonly view: number; readonly after: number } | null;
   /** Each replica's latest checkpoint reports, newest first. */
   reported: readonly (readonly CheckpointMark[])[];
-  /** At most one for each peer. */
+  /** The checkpoints and log that are kept for peers in state sync, at most one entry for each peer. */
   holds: readonly Hold[];
-  /** The disk has no space to spare for holds. */
+  /** The disk is low on space, so nothing extra is kept for peers in state sync. */
   isDiskShort: boolean;
   /** The local log starts after this op. Earlier ops may be deleted. */
   trimmed: number;
@@ -111,7 +111,8 @@ export function createCheckpointing<S>(options: {
     holds: [],
     isDiskShort: false,
     reported: Array.from({ length: replicasMax }, () => []),
-    // A checkpoint fetched without a known quorum does not show where the log starts, so also use `missingTo`.
+    // The log's start normally follows from the kept and stable checkpoints. A fetched checkpoint may not be recorded
+    // as stable, so also use `missingTo`, the highest op up to the checkpoint for which recovery found no record.
     trimmed: isWhole ? 0 : Math.max(lowestKept(refs, stable), missingTo),
     primaryTrimmed: 0,
     rotten: 0,

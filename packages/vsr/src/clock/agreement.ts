@@ -14,7 +14,8 @@ export interface Interval {
 export function marzullo(
   intervals: readonly Interval[],
 ): { readonly shared: Interval; readonly sources: number } | null {
-  // The most sources are found at the start of some interval. There are at most six, so counting beats sorting.
+  // The point that the most intervals contain is always the start of one of them, so try each start. With at most six
+  // intervals, this is faster than sorting.
   let sources = 0;
   let shared: Interval | null = null;
   for (const { lowUs } of intervals) {

@@ -30,7 +30,8 @@ export function readClock<S>(r: Replica<S>, { monotonicUs, realtimeUs }: ClockRe
 function mayFollow<S>(r: Replica<S>, stepUs: number): boolean {
   if (stepUs <= clockStepUsMax) return true;
   if (stepUs <= idleStepUsMax && nothingExpires(r)) return true;
-  // Follow a large jump only if no majority shares the time from before it. Keeping that time would block writes.
+  // Follow a large jump only if no majority agrees with this replica's time from before the jump. Writes need clock
+  // agreement, so ignoring the jump would then block them.
   return clocksDisagree(r);
 }
 

@@ -7,7 +7,8 @@ import { hasPeers } from './role.ts';
 
 /**
  * Whether the replica keeps a history of its log, by which old copies of a disk are recognised. A replica whose disk
- * predates that feature starts a history as soon as a peer has sent it marks.
+ * predates that feature starts a history as soon as a peer has sent it marks, which record how far each member's disk
+ * is known to have got.
  */
 export const keepsHistory = <S>(r: Replica<S>): boolean =>
   hasPeers(r) && (isInForce('log-summaries', r.durable.versionInForce) || r.recovery.history.marks.length > 0);
@@ -28,7 +29,10 @@ export function noteViewOfApplied<S>(r: Replica<S>, header: PrepareHeader): void
   noteCommitted(r, header);
 }
 
-/** Extends the spans to the commit number, or to the applied op while parent links do not reach the commit number. */
+/**
+ * Records the newest committed op in the log history. The header at the commit number counts only if parent ids link it
+ * to the head. Until then the history ends at the applied op.
+ */
 export function updateSpans<S>(r: Replica<S>): void {
   noteCommitted(r, headerAt(r, r.applied));
   if (r.commit >= r.wal.linkedLow) noteCommitted(r, headerAt(r, r.commit));

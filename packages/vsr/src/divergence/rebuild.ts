@@ -24,7 +24,7 @@ export function rebuildState<S>(r: Replica<S>): void {
   const trusted = c.refs.find((ref) => !c.damaged.has(ref.checksum) && isVouchedFor(r, ref));
   const inDoubt = c.refs.filter((ref) => ref !== trusted).map(({ checksum }) => checksum);
   dropState(r);
-  // Discard the audit's marks, because they may describe the diverged state.
+  // Discard the state hashes that were recorded for checking a replay, because they may describe the diverged state.
   r.audit.marks = [];
   // Treat untrusted checkpoints as damaged: they are not served or reported, and replay rewrites them.
   c.damaged = new Set([...c.damaged, ...inDoubt]);

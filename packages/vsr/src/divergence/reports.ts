@@ -11,7 +11,10 @@ import { isQuarantined, noReports, type PeerReports } from './state.ts';
 // exchange checkpoint checksums, and state hashes at fixed ops and when idle. A replica that differs from a majority
 // has diverged, even if it is the primary. If no majority is possible, all replicas stop serving.
 
-/** Report spacings, in multiples of `stateHashInterval`. They let replicas that are far apart find a common op. */
+/**
+ * The spacings at which state hashes are kept, in multiples of `stateHashInterval` ops. Each spacing is called a level.
+ * Wider levels reach further back, so replicas that are far apart still have a hash for a common op.
+ */
 const levels = [1, 4, 16, 64, 256, 1024] as const;
 const keptPerLevel = 4;
 /** The most reports in one message: the newest of each level, and one of an idle state. */
@@ -41,7 +44,10 @@ export function reportIfIdle<S>(r: Replica<S>): void {
   noteReports(r, r.self, [reportAt(r, toOp(r.applied))], []);
 }
 
-/** The newest report of each level and the idle report, descending by op. */
+/**
+ * The state hashes to send to peers, descending by op: the newest one for each spacing in `levels`, and the one taken
+ * while idle.
+ */
 export function reportsToSend<S>(r: Replica<S>): readonly StateReport[] {
   const { reports } = reportsOf(r, r.self);
   const told = new Set(levels.map((level) => reports.find(({ op }) => isOfLevel(op, level))));

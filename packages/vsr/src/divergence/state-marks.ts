@@ -7,8 +7,8 @@ import { reportAt } from './reports.ts';
 // reports that the replica made before its restart.
 
 /**
- * A report of the state after one prepare. The id covers the whole log up to it, so a mark holds even if the op never
- * commits.
+ * The state hash after one prepare, recorded so that a later replay can be checked. The prepare's id identifies the
+ * whole log up to it, so a mark stays valid even if the op never commits: it then matches no applied op.
  */
 export interface StateMark extends StateReport {
   readonly id: Checksum;
@@ -18,7 +18,7 @@ export interface StateMark extends StateReport {
 export class ReplayMismatch extends Error {
   override readonly name = 'ReplayMismatch';
   readonly mark: StateMark;
-  /** With `sessions`, the state machine's state is equal, but a stored reply is not. */
+  /** Which hash differs. `sessions` means that the state machine's state is equal, but a stored reply is not. */
   readonly differs: 'state' | 'sessions';
 
   constructor(mark: StateMark, differs: 'state' | 'sessions') {
@@ -33,7 +33,10 @@ export const markOfApplied = <S>(r: Replica<S>): StateMark => ({
   ...reportAt(r, toOp(r.applied)),
 });
 
-/** Runs after each op. Throws a `ReplayMismatch` if the op has a mark of another state. */
+/**
+ * Runs after each applied op. Throws a `ReplayMismatch` if a different state hash was recorded for this op before the
+ * restart.
+ */
 export function checkMarks<S>(r: Replica<S>): void {
   const { marks } = r.audit;
   if ((marks[0]?.op ?? Number.POSITIVE_INFINITY) > r.applied) return;

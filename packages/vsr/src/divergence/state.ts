@@ -64,7 +64,7 @@ export interface AuditState<S> {
   auditor: StateAuditor<S> | null;
   /** How many sessions this pass has audited, in table order. Null while it audits the state machine. */
   cursor: number | null;
-  /** The marks from before this boot that the replay has yet to reach, ascending by op. */
+  /** The state hashes recorded before this boot that the replay has yet to reach and check, ascending by op. */
   marks: readonly StateMark[];
 }
 

@@ -26,7 +26,10 @@ interface Finding {
   readonly verdict: Verdict;
 }
 
-/** The verdict for the newest op that has one. Any earlier divergence is either repaired or visible there too. */
+/**
+ * Returns the verdict for the newest op on which enough voters have reported to decide. Older ops need no check: an
+ * earlier divergence has either been repaired or shows at this op too.
+ */
 function newestVerdict<S, T extends { readonly op: Op }>(
   r: Replica<S>,
   of: (reports: PeerReports) => readonly T[],

@@ -87,8 +87,8 @@ export function applyReady<S>(r: Replica<S>): boolean {
 }
 
 /**
- * Applies one committed op. Offline replay uses this too. After `SegmentUnavailable`, or `SearchDeferred` if it
- * `defers`, another call continues the op.
+ * Applies one committed op. Offline replay uses this too. It may throw `SegmentUnavailable`, or `SearchDeferred` if
+ * `defers` is set. Calling it again then continues the op at the interrupted request.
  */
 export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): void {
   const { header } = prepare;
@@ -141,7 +141,8 @@ function applyBatch<S>(
   try {
     for (; progress.next < batch.length; progress.next++) {
       const request = batch[progress.next] as ClientRequest;
-      // A request is deferred only once, because its prefetch may be of no use.
+      // A request may stop only once to wait for a prefetch of its data. When it resumes, it runs to the end, because
+      // another prefetch may not help either.
       const mayStop = progress.next !== partial?.next;
       deferring?.deferSearches?.(mayStop);
       if (mayStop) port?.limitWait?.(untilReadUs);
@@ -183,8 +184,8 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
   const { apply } = sessionRow(sessionFacts(r, request, { inFlight: false, queueFull: false }));
   // Send no replies during replay, because a replayed registration may have been evicted since.
   const answers = isNormalPrimary(r) && op > r.execution.replayUntil && !mayHaveDiverged(r);
-  // A new primary that is catching up does not announce sessions either, since they may have been evicted since. It
-  // refuses clients until it serves.
+  // A new primary that is still catching up does not answer registrations, because a later op may have evicted the
+  // session. It refuses clients until it serves.
   const tellsSessions = answers && r.intake.serving;
   switch (apply) {
     case 'insert':
@@ -208,7 +209,8 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
     }
     case 'skip-evicted':
       if (!answers) return false;
-      // Refuse first: a client that sent the request only once then knows that it did not run, and can retry it.
+      // Send the refusal before the eviction notice, which alone would leave the outcome unknown. A client that sent
+      // the request only once then knows that it did not run, and can retry it.
       refuseRequest(r, request, 'window-full');
       notify(r, request.client, { type: 'evicted', session: request.session });
       return false;
@@ -271,21 +273,25 @@ function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest
   return applied;
 }
 
-// The replicated part of erasure. checkpoint/erasure.ts acts on the marks.
+// Records in the replicated state that `op` deleted data. checkpoint/erasure.ts later removes such data from disk on
+// request.
 
 function markDeletion<S>(r: Replica<S>, op: number): void {
   if (isInForce('erasure', r.versions.inForce)) r.checkpointing.erasure = { ...r.checkpointing.erasure, deleted: op };
 }
 
-/** Earlier versions did not record deletions, so a state that they changed is assumed to have had one. */
+/**
+ * Protocol versions before `erasure` did not record deletions. So if any command ran under such a version, the op that
+ * upgrades from it counts as a deletion.
+ */
 function markEarlierDeletions<S>(r: Replica<S>, op: number, versionBefore: number): void {
   if (isInForce('erasure', versionBefore) || r.machine.eraseReply === undefined) return;
   if (r.machine.position(r.state) > 0) markDeletion(r, op);
 }
 
 /**
- * Updates the marks after an op, and returns whether the op gets an extra checkpoint. A compaction adds one if none was
- * requested since the last deletion.
+ * Updates the erasure marks after an op, and returns whether the op gets an extra checkpoint. It gets one if it
+ * requested one, or if it requested a compaction and no checkpoint has been requested since the last deletion.
  */
 function markErasure<S>(r: Replica<S>, { op, view }: PrepareHeader, isCheckpointRequested: boolean): boolean {
   const c = r.checkpointing;

@@ -1,8 +1,9 @@
 import type { Replica } from '../replica.ts';
 
 /**
- * Continues from a branch of a state that was just captured. Otherwise reading the capture later would have to undo all
- * subsequent changes to its tables at once.
+ * Switches the replica to a branch of its state, which is an equal state whose changes leave the original's tables
+ * alone. Call it after capturing the state for a later read. Without a branch, that read would first have to undo every
+ * change made since the capture.
  */
 export function branchState<S>(r: Replica<S>): void {
   if (r.machine.branch !== undefined) r.state = r.machine.branch(r.state);

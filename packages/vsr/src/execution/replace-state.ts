@@ -29,7 +29,8 @@ export function adoptContent<S>(
   r.checkpointing.erasure = content.erasure ?? noErasure;
   setIncarnations(r, content.living);
   r.members.applied = content.membership;
-  // The checkpoint covers the last op of this epoch, so this replica will never apply that op.
+  // If the checkpoint belongs to a later epoch, enter that epoch. Applying the current epoch's last op normally does
+  // this, but the checkpoint skips that op.
   if (content.membership !== null && content.membership.group.epoch > r.group.epoch) {
     r.members.next = content.membership;
   }

@@ -8,7 +8,7 @@ export interface OpProgress {
   readonly effects: unknown[];
   readonly versionBefore: number;
   changedBytes: number;
-  /** Set by a `limit` in the op. */
+  /** The most rows that a command may change, if a `limit` system op in this prepare has set it. */
   rowsMax?: number;
   wantsCheckpoint: boolean;
   /** Set once the rest of the op has had a prefetch. */

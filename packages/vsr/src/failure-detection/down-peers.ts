@@ -4,8 +4,8 @@ import { hasReplica, withoutReplica, withReplica } from '../protocol/replica-set
 import type { Replica } from '../replica.ts';
 import { voteToLeave } from '../view-change/votes.ts';
 
-// The host may know that a peer's process has ended long before a timeout would show it. Such a report can be false,
-// late or repeated, so it only brings forward a vote that a timer could cast as well.
+// Handles the host's report that a peer's process has ended, which may come long before a timeout. The report can be
+// false, late or repeated, so its only effect is an earlier vote for a view change, which is safe at any time.
 
 export function notePeerDown<S>(r: Replica<S>, peer: number): void {
   if (peer === r.self || !isInForce('early-votes', r.versions.inForce)) return;

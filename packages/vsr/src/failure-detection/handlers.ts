@@ -62,10 +62,10 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
 }
 
 /**
- * The messages that tell the peers that this replica is alive. The host may ask for them in the middle of a step, from
- * a read of a segment, so that a long run of slow reads costs no view. They claim nothing that the step could still
- * take back. The messages that the step has queued go first: a backup needs `start_view` before any heartbeat, and a
- * commit may wait for an ack.
+ * Returns messages that tell the peers that this replica is alive. The host may call this in the middle of a step,
+ * while it reads a segment, so that a long run of slow reads does not cause a view change. The messages claim nothing
+ * that the rest of the step could undo. Messages that the step has already queued are returned first: a backup needs
+ * `start_view` before any heartbeat, and a commit may wait for an ack.
  */
 export function keepAlive<S>(r: Replica<S>): Effect[] {
   if (r.shutdown.stopped) return [];
@@ -92,7 +92,8 @@ export function noteArrival<S>(
   if (isNormalPrimary(r) && (heardUs[from] ?? 0) > 0) heardUs[from] = nowUs;
   if (r.status === 'view-change' && (isFromPrimary || isPrimary(r))) return { messages: [], timeout: 'view-change' };
   const isLate = nowUs - (primaryHeardUs ?? 0) > lateHeartbeats * r.timing.heartbeatMs * 1000;
-  // Repeat the last answer, or the primary would abdicate before this backup has anything to acknowledge.
+  // Repeat the last heartbeat reply. A backup cannot acknowledge a prepare that is still arriving, and without any
+  // reply the primary would abdicate.
   if (isNormalBackup(r) && isFromPrimary && isLate) return { messages: keepAlive(r), timeout: 'heartbeat-timeout' };
   return { messages: [], timeout: null };
 }
@@ -153,8 +154,8 @@ export function onHeartbeatTimer<S>(r: Replica<S>): void {
  */
 function isPartlyIsolated<S>(r: Replica<S>): boolean {
   const sinceUs = Math.max(0, r.now - (r.timing.clockSampleLifeMs * 1000) / 2);
-  // If no vote was cast long after the last progress, this primary was blocked in a slow op. It has not asked its
-  // backups yet, so their silence proves nothing.
+  // If the last progress was long ago and this primary has still not voted, its timers did not run: it was blocked in a
+  // slow op. It sent no heartbeats meanwhile, so the lack of replies does not mean that it is isolated.
   if (!r.viewChange.voted && r.now - r.detector.progress.atUs > 2 * r.timing.forfeitMs * 1000) return false;
   // Count an answer's arrival time too. On a congested link, answers keep arriving although each is to an old
   // heartbeat.
@@ -166,8 +167,8 @@ function isPartlyIsolated<S>(r: Replica<S>): boolean {
 
 /**
  * Asks for a view change when another replica may serve and this primary cannot: it is partly isolated, or it lacks a
- * committed op that no peer supplies. The latter is the forfeit rule of log selection (Table B.5), applied late. The
- * replica stays primary until a quorum has voted.
+ * committed op that no peer supplies. A new primary that cannot complete its log during a view change gives up for the
+ * same reason (Table B.5). The replica stays primary until a quorum has voted.
  */
 function forfeitIfStuck<S>(r: Replica<S>): void {
   const isApplying = (r.applied === r.commit && r.execution.stateLoaded) || r.applied !== r.detector.progress.applied;
@@ -178,7 +179,8 @@ function forfeitIfStuck<S>(r: Replica<S>): void {
   else if (isApplying && !isPartlyIsolated(r) && !isOutpaced) {
     r.detector.progress = { applied: r.applied, atUs: r.now };
     if (!r.shutdown.stopping && r.shutdown.transfer === null) r.viewChange.voted = false;
-    // A sole voter cannot hand over, but a standby may have a checkpoint after the missing op.
+    // A sole voter has no replica to hand over to. If it is stuck on a missing op, it may still fetch a later
+    // checkpoint from a standby.
   } else if (isSoleVoter(r)) watchForTrimmedLog(r);
   else if (r.now - r.detector.progress.atUs >= r.timing.forfeitMs * 1000) {
     r.mark('primary-stuck-forfeits');

@@ -3,9 +3,10 @@ import { jittered, setTimer } from '../core/timers.ts';
 import type { Replica } from '../replica.ts';
 
 /**
- * Raises the timeout to its ceiling after a prepare from an earlier view. That primary was alive, but a large prepare
- * on a slow link delayed its heartbeats, and the client will send the same request to the next primary. The prepare has
- * no other effect, because its sender may be unable to receive.
+ * Raises the heartbeat timeout to its ceiling when a prepare from an earlier view arrives. It shows that the old
+ * primary was alive, and that a large prepare on a slow link only delayed its heartbeats. The client will send the same
+ * request to the next primary, which would time out too. The old prepare has no other effect, because its sender may be
+ * unable to receive.
  */
 export function extendHeartbeatTimeout<S>(r: Replica<S>): void {
   const { heartbeatTimeoutCeilingMs, heartbeatGapFactor } = r.timing;
@@ -18,8 +19,8 @@ export function extendHeartbeatTimeout<S>(r: Replica<S>): void {
 export function noteHeartbeatGap<S>(r: Replica<S>): void {
   if (r.detector.primaryHeardUs !== null) {
     const gapUs = r.now - r.detector.primaryHeardUs;
-    // Reads and watchers cause extra heartbeats. Each counts by the time it covers, or they would erase a stall at
-    // once.
+    // Weight each gap by its length when updating the average. Reads and watches cause extra heartbeats, and with equal
+    // weights their many short gaps would at once erase the record of a stall.
     const isWeighted = isInForce('weighted-heartbeats', r.versions.inForce);
     const weight = 0.1 * (isWeighted ? Math.min(1, gapUs / (r.timing.heartbeatMs * 1000)) : 1);
     r.detector.heartbeatGapUs = Math.max(gapUs, Math.floor(r.detector.heartbeatGapUs * (1 - weight) + gapUs * weight));

@@ -4,7 +4,10 @@ import { emptySlot, type Slot } from './state.ts';
 
 // Accessors for log entries, which say which prepare belongs at an op, and slots, which say what the disk holds.
 
-/** Whether the damaged slot may have held this prepare, which forbids a nack (Table A.4). */
+/**
+ * Whether the slot is damaged and may have held this prepare. If so, the replica may have acknowledged the prepare, and
+ * must not nack it (Table A.4).
+ */
 export const isFaultyFor = (slot: Slot, header: PrepareHeader | null): boolean =>
   slot.faulty && (header === null || header.view < (slot.olderThan ?? Number.MAX_SAFE_INTEGER));
 

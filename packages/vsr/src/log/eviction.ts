@@ -9,7 +9,10 @@ import { isDurableAt, slotAt } from './entries.ts';
 
 /** Applied prepares kept in memory for retransmission. */
 const bodiesKept = 64;
-/** Fewer large ones are kept, so that all of them together take about 24 MiB at most. */
+/**
+ * How many applied prepares above `largeBodyBytes` stay in memory. It is less than `bodiesKept`, so that all kept
+ * bodies together take about 24 MiB at most.
+ */
 const largeBodiesKept = 2 * pipelineMax;
 const largeBodyBytes = 131_072;
 /** Committed prepares above the applied op that stay in memory. */
@@ -18,7 +21,10 @@ const bodiesAhead = 256;
 export const headersKept = 8192;
 assert(largeBodiesKept <= bodiesKept && bodiesKept <= headersKept, 'a header stays in memory as long as its body');
 
-/** Whether an old op can be evicted. One that is still damaged is left for the next boot, to keep memory bounded. */
+/**
+ * Whether an old op can be evicted from memory. A damaged op with no rewrite pending is evicted too, to keep memory
+ * bounded. The next boot finds the damage again.
+ */
 function mayForget<S>(r: Replica<S>, op: number): boolean {
   if (op === 0 || isDurableAt(r, op)) return true;
   const { faulty, writing } = slotAt(r, op);

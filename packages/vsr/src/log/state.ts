@@ -3,7 +3,7 @@ import type { Checksum, Prepare, PrepareHeader } from '@kimberlite/base';
 /** Identifies the prepare that belongs at an op, whether or not this replica has its body. */
 export interface LogEntry {
   readonly id: Checksum;
-  /** Null while only the id is known, from the parent link of the op above. */
+  /** The prepare's header. Null while only the id is known, from the parent link of the next op. */
   readonly header: PrepareHeader | null;
 }
 

@@ -9,7 +9,10 @@ import { whyNotServing } from '../requests/serving.ts';
 import { isChanging, lowestIncarnation } from './state.ts';
 import { answerReplacement } from './system-ops.ts';
 
-/** Starts a replica replacement (Table H.2): a fence, P empty ops, and a checkpoint for the new incarnation. */
+/**
+ * Starts replacing a replica that lost its disk (Table H.2). The primary prepares a fence that excludes the old
+ * incarnation, `pipelineMax` empty ops, and a checkpoint for the new incarnation to fetch.
+ */
 export function onReplaceMember<S>(r: Replica<S>, replica: number, ticket: number): void {
   const { members } = r;
   const refuse = (reason: string): void => answerReplacement(r, ticket, { ok: false, reason });
@@ -26,7 +29,8 @@ export function onReplaceMember<S>(r: Replica<S>, replica: number, ticket: numbe
       `replica ${replica} is still reachable, so it is not lost; check the replica id, or stop its node first`,
     );
   if (isChanging(r)) return refuse('another membership change is in progress; try again when it is done');
-  // Require a quorum without the replica. Even an uncommitted fence excludes it, so it could not help if it returned.
+  // Require a replication quorum among the other voters. The fence op excludes the lost replica as soon as it is
+  // prepared, so that replica could not help to commit it even if it came back.
   const others = r.group.voters.filter((voter) => voter !== replica && isReachable(r, voter));
   if (others.length < r.quorums.replication) {
     wantRound(r);

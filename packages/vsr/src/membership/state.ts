@@ -48,7 +48,10 @@ export interface Members {
   readonly boundaries: Set<number>;
   /** A newly learned membership, which the replica enters at the end of the step. */
   next: Membership | null;
-  /** The last epoch for which `hasEpochPrefix` held. The replica sends acks only in that epoch. */
+  /**
+   * The last epoch for which all ops before its start were found durable locally (`hasEpochPrefix`). The replica sends
+   * acks only in that epoch.
+   */
   wholeEpoch: number;
   /** Replicas that left in the latest change. They may have ops that new members lack. */
   former: readonly number[];
@@ -71,7 +74,7 @@ export const createMembers = (incarnation: number, epoch: number): Members => ({
   applied: null,
   boundaries: new Set(),
   next: null,
-  // The prefix must be checked again after a boot. Epoch 0 has none.
+  // After a boot, -1 makes the replica check again that all ops before its epoch are durable. No ops precede epoch 0.
   wholeEpoch: epoch === 0 ? 0 : -1,
   former: [],
   heard: new Map(),

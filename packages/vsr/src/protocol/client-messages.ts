@@ -21,13 +21,19 @@ export interface ClientRequest {
   readonly floor: RequestNumber;
   /** The body's checksum. It distinguishes a retry from a different request with the same number. */
   readonly checksum: Checksum;
-  /** In the log, the result of `StateMachine.expand` may stand here. `checksum` is still that of the client's body. */
+  /**
+   * The encoded commands. In the log, the primary may have replaced them with the result of `StateMachine.expand`.
+   * `checksum` is still that of the client's body.
+   */
   readonly body: Uint8Array;
   /** The holder of the connection's token, for `StateMachine.expand`. It is neither sent nor logged. */
   readonly caller?: Caller | undefined;
   /** Replaces `caller` for the commands that have a token of their own, by the command's index. */
   readonly callers?: ReadonlyMap<number, Caller> | undefined;
-  /** The result of `StateMachine.describeSender`. The primary adds it, and the log keeps it. */
+  /**
+   * An encoded description of the caller, from `StateMachine.describeSender`. The primary adds it, and the log keeps
+   * it.
+   */
   readonly sender?: Uint8Array | undefined;
 }
 
@@ -90,8 +96,8 @@ export interface Refusal {
   /** For reason `denied`: the error's code, unless it is `PermissionDenied`. Since protocol version 4. */
   readonly code?: 'Unauthenticated' | 'Overloaded';
   /**
-   * If only growth is refused, as `heap-full` or `disk-full`: the indexes of the commands that do not fit, and the
-   * bytes that they need together.
+   * Set for `heap-full` or `disk-full` if only commands that add data are refused. It holds the indexes of the commands
+   * that do not fit, and the bytes that they need together.
    */
   readonly heap?: {
     readonly commands: readonly number[];

@@ -89,7 +89,8 @@ export const replacedDurableState = (options: {
   readonly membership?: Membership | null;
 }): DurableState => ({
   ...initialDurableState(options.checkpointInterval),
-  // A standby cannot move its peers to a higher view. It does not need to, because it counts in no quorum.
+  // A standby keeps the current view instead of skipping two. It could not move its peers to a higher view, and does
+  // not need to, because it counts in no quorum.
   view: view(options.membership?.group.standbys.includes(options.replica) ? options.view : options.view + 2),
   incarnation: options.incarnation,
   replaced: true,

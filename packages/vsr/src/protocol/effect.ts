@@ -35,7 +35,8 @@ export type Effect =
       readonly header: PrepareHeader;
       readonly content: Iterator<Uint8Array>;
       /**
-       * If given, these must be durable before `content` is drawn. If they throw `SegmentUnavailable`, the write fails.
+       * The checkpoint's new segments, which must be durable before `content` is read. If the iterator throws
+       * `SegmentUnavailable`, the write fails.
        */
       readonly segments?: SegmentSteps<void>;
     }
@@ -43,7 +44,10 @@ export type Effect =
    * Keeps the segments of these roots, besides those of checkpoint files. It replaces the previous list. Not answered.
    */
   | { readonly type: 'hold-segments'; readonly roots: readonly Checksum[]; readonly fetching?: Checksum }
-  /** Starts or continues a walk through the segments of a root. Answered by `missing-segments-listed`. */
+  /**
+   * Starts or continues listing the segments below `root` that are missing locally. Answered by
+   * `missing-segments-listed`.
+   */
   | {
       readonly type: 'list-missing-segments';
       readonly walk: number;

@@ -6,11 +6,17 @@ export interface ErasurePoint {
   readonly view: number;
 }
 
-/** Replicated and checkpointed, so that a replica that restarts or fetches its state still erases its files. */
+/**
+ * Tracks which deleted data must be erased from disk. The marks are replicated and checkpointed, so that a replica that
+ * restarts or fetches its state still erases its files.
+ */
 export interface ErasureMarks {
   /** The last op that deleted data. While it is 0, the other fields stay 0 too. */
   readonly deleted: number;
-  /** The last extra checkpoint. Its stored replies hold nothing that was deleted up to it. */
+  /**
+   * The op of the last checkpoint taken outside the regular schedule. Its stored replies contain no data that was
+   * deleted up to that op.
+   */
   readonly checkpoint: ErasurePoint;
   /**
    * The value of `checkpoint` at the last compaction. Earlier checkpoints, and the log up to this op, must be erased

@@ -36,8 +36,8 @@ export interface ClockReading {
 }
 
 /**
- * What waiting for disk space can still achieve. `freeing`: more may come. `settled`: probably none will. `exhausted`:
- * none has for some time.
+ * Whether waiting may free more disk space. `freeing`: it may. `settled`: it probably will not. `exhausted`: no space
+ * has been freed for some time.
  */
 export type SpaceOutlook = 'freeing' | 'settled' | 'exhausted';
 
@@ -94,7 +94,10 @@ export type Event =
   | { readonly type: 'damage-found'; readonly op: Op; readonly id: Checksum }
   /** The scrubber found a damaged part in this checkpoint. */
   | { readonly type: 'checkpoint-damaged'; readonly ref: CheckpointRef }
-  /** `missing` repeats the names of the previous answer that are still missing. It is empty if the root is complete. */
+  /**
+   * The next segments that are missing locally, including any from the previous answer that are still missing.
+   * `missing` is empty once every segment below the root is stored.
+   */
   | { readonly type: 'missing-segments-listed'; readonly walk: number; readonly missing: readonly Checksum[] }
   /** `stored` is false if the disk is full. */
   | { readonly type: 'segments-stored'; readonly names: readonly Checksum[]; readonly stored: boolean }
@@ -102,7 +105,10 @@ export type Event =
   | { readonly type: 'segment-lost'; readonly name: Checksum }
   /** The scrubber found that this checkpoint lacks a segment. */
   | { readonly type: 'segments-damaged'; readonly ref: CheckpointRef; readonly root: Checksum }
-  /** The disk may have lost segments that no read has met yet. */
+  /**
+   * Asks the replica to check that all its segments exist, because the disk may have lost some that no read has needed
+   * yet.
+   */
   | { readonly type: 'check-segments' }
   /** Log writes have started or stopped waiting for disk space. */
   | { readonly type: 'disk-full'; readonly full: boolean }
@@ -122,7 +128,10 @@ export type Event =
   /** Asks a serving primary to make every replica take a checkpoint. It may be dropped. */
   | { readonly type: 'checkpoint-wanted' }
   | ({ readonly type: 'checkpoint-space' } & SpaceReport)
-  /** A client's authorization has ended. Its requests that wait for a predecessor must not run later. */
+  /**
+   * A client's authorization has ended. Its requests that arrived out of order and wait for an earlier one must be
+   * dropped.
+   */
   | { readonly type: 'client-left'; readonly client: ClientRequest['client'] }
   /** A client no longer wants the answers to these queries, or to any if `queries` is omitted. */
   | { readonly type: 'queries-cancelled'; readonly client: ClientQuery['client']; readonly queries?: readonly number[] }

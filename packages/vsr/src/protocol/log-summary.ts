@@ -23,16 +23,21 @@ export interface ViewSpan {
   readonly last: number;
 }
 
-/** The spans that a replica keeps. Each adds 40 bytes to every ping. */
+/** The most `ViewSpan`s that a replica keeps. Each adds 40 bytes to every ping. */
 export const viewSpansMax = 16;
 
-/** What a replica keeps across restarts to recognise old copies. Losing it loses only that safeguard. */
+/**
+ * What a replica keeps across restarts to recognise a replica that started from an old copy of its disk. Nothing else
+ * depends on it.
+ */
 export interface LogHistory {
-  /** At most one for each replica, including this one. */
+  /**
+   * How far each replica's log is known to have been durable. At most one entry for each replica, including this one.
+   */
   readonly marks: readonly AckMark[];
-  /** Ascending by view. */
+  /** The ranges of committed ops that recent views prepared, ascending by view. */
   readonly spans: readonly ViewSpan[];
-  /** This replica was found below its mark, and has not caught up since. */
+  /** This replica's log was found to lack ops that it once had on disk, and it has not caught up since. */
   readonly isOldCopy: boolean;
 }
 
@@ -44,7 +49,10 @@ export const emptyLogHistory: LogHistory = { marks: [], spans: [], isOldCopy: fa
  */
 export interface LogSummary extends LogHistory {
   readonly logView: number;
-  /** No op above this one in the sender's log was prepared before `logView`. */
+  /**
+   * An upper bound on the ops that the sender's log inherited from earlier views. Every op above it was prepared in
+   * `logView`.
+   */
   readonly inherited: number;
 }
 

@@ -34,7 +34,7 @@ interface Envelope {
 }
 
 interface Summarized {
-  /** Since protocol version 6. */
+  /** Describes the sender's log, so that the receiver can detect an old copy of a disk. Since protocol version 6. */
   readonly summary?: LogSummary;
 }
 
@@ -101,7 +101,7 @@ export interface Vitals {
   readonly memoryLimitBytes: number;
   /** From protocol version 4: the free disk space that new data may take, if it is known. */
   readonly diskSpareBytes?: number | undefined;
-  /** From protocol version 5, together with `diskSpareBytes`. */
+  /** The sender's disk space for further checkpoints. Sent from protocol version 5, together with `diskSpareBytes`. */
   readonly checkpointSpace?: CheckpointSpace | undefined;
 }
 
@@ -109,9 +109,9 @@ export interface Vitals {
 export interface CheckpointSpace {
   /** The op that the replica had applied. */
   readonly op: number;
-  /** What remains for the changes of later ops. */
+  /** The disk space that remains for checkpointing the changes of ops after `op`. */
   readonly bytes: number;
-  /** Whether it was checkpointing or reclaiming, which may raise `bytes`. */
+  /** Whether the replica was writing a checkpoint or reclaiming space, either of which may raise `bytes`. */
   readonly isFreeing: boolean;
 }
 
@@ -143,7 +143,7 @@ export interface PingMessage extends Summarized {
   readonly from: ReplicaId;
   /** The sender's monotonic clock, microseconds. */
   readonly sentAtUs: number;
-  /** Descending by op; at most `reportsMax`. */
+  /** The sender's recent state hashes, descending by op; at most `reportsMax`. */
   readonly reports: readonly StateReport[];
   /** The newest durable checkpoint. Null if there is none or it is untrusted. */
   readonly checkpoint: CheckpointMark | null;
@@ -157,8 +157,8 @@ export interface PongMessage {
   /** The answering replica's wall clock, microseconds since 1970. */
   readonly realtimeUs: number;
   /**
-   * As in `heartbeat-ok`. Every member receives these, so a new primary knows all memory limits from its first request
-   * on.
+   * The sender's health and resource limits, as in `heartbeat-ok`. Every member receives pongs, so a new primary knows
+   * all memory limits from its first request on.
    */
   readonly vitals?: Vitals;
 }
@@ -241,7 +241,7 @@ export interface CheckpointOffer {
 export interface CheckpointOfferMessage {
   readonly type: 'checkpoint-offer';
   readonly from: ReplicaId;
-  /** Durable and, as far as known, intact; newest first. */
+  /** The sender's durable checkpoints that have no known damage, newest first. */
   readonly offers: readonly CheckpointOffer[];
 }
 

@@ -24,7 +24,7 @@ export interface StoredState<State> {
   adopt(current: () => State): Generator<undefined, void, undefined>;
 }
 
-/** Yields after about a millisecond, or a few misses. */
+/** A search that runs in steps. It yields after about a millisecond, or after a few cache misses. */
 export type SearchSteps = Iterator<undefined, void>;
 
 export interface CacheStatus {
@@ -40,12 +40,15 @@ export interface CacheStatus {
  */
 export interface SegmentedStates<State> {
   /**
-   * Equal states give equal roots. Segments of the checkpoint that the state last adopted or was opened from may be
-   * omitted.
-   * `isCompared`: other replicas can outvote a wrong root, so the state need not be checked for damage.
+   * Encodes a state as segments. Equal states give equal roots. Segments of the checkpoint that the state last adopted
+   * or was opened from may be omitted. `isCompared`: other replicas can outvote a wrong root, so the state need not be
+   * checked for damage.
    */
   store(state: State, isCompared?: boolean): SegmentSteps<StoredState<State>>;
-  /** Reads the schemas but not the data, and yields after about a millisecond. Invalid content returns an error. */
+  /**
+   * Opens a state from its root segment. It reads the schemas but not the data, and yields after about a millisecond.
+   * Invalid content returns an error.
+   */
   open(root: Checksum): Generator<undefined, Result<State, string>, undefined>;
   /** Reads all data, and compares it with the state's hash and counts. It yields after about a millisecond. */
   verify?(state: State): Generator<undefined, Result<void, string>, undefined>;
@@ -58,7 +61,10 @@ export interface SegmentedStates<State> {
   ): PrefetchStep<State>;
   /** @deprecated The replica uses `prefetch`. */
   searchAhead?(current: () => State, body: Uint8Array, version: number): SearchSteps;
-  /** While it is on, applying a request whose search has many misses throws `SearchDeferred`. */
+  /**
+   * Turns deferral on or off. While it is on, a request whose search for rows has many cache misses throws
+   * `SearchDeferred`, so that the replica can prefetch the data and apply the request again.
+   */
   deferSearches?(isOn: boolean): void;
   /**
    * Applies a request whose result will be discarded, so nothing else may record it. It lists each command's changed
@@ -66,8 +72,8 @@ export interface SegmentedStates<State> {
    */
   dryRun?(state: State, request: AppliedRequest): Applied<State> & { readonly commandBytes: readonly number[] };
   /**
-   * Grows during a request by a high estimate of the unchanged bytes that a checkpoint must write again with its
-   * changes. It may differ between replicas.
+   * A running total of the unchanged bytes that a checkpoint must write again because they share a segment with changed
+   * data. Each request adds a high estimate. It may differ between replicas.
    */
   rewrittenBytes?(): number;
   /** A high estimate of all segments of a state. @default `StateMachine.sizeBytes` */
@@ -86,9 +92,9 @@ export interface ReplicaSegments<State> {
   /** Whether reads have lately waited for the device, so that reading ahead is worth its cost. */
   isSlow(): boolean;
   /**
-   * Once `readUs` has reached this value, a read that would wait for a slow disk continues in the background and throws
-   * `SegmentUnavailable`. Under any limit, the host keeps what it reads from such a disk for a while. Null ends the
-   * limit.
+   * Limits how long reads may block. Once `readUs()` has reached `untilReadUs`, a read that would wait for a slow disk
+   * throws `SegmentUnavailable` and continues in the background. While any limit is set, the host keeps the segments
+   * that it reads from a slow disk in memory for a while. Null ends the limit.
    */
   limitWait?(untilReadUs: number | null): void;
   /** Whether a background read is unfinished. The host fires the `search` timer when one ends. */

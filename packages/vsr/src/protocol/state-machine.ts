@@ -17,7 +17,10 @@ export interface AppliedRequest {
    * @default 1
    */
   readonly version?: number;
-  /** Set if the client sent it without knowing that its previous request was halted. None of it may run. */
+  /**
+   * Set if the client sent this request without knowing that its previous one had stopped partway (see
+   * `isHaltedReply`). None of this request's commands may run, or they would overtake the remaining ones.
+   */
   readonly isHalted?: boolean;
   /**
    * From protocol version 5: work that may end early must end after about this many rows, because the disks are nearly
@@ -54,9 +57,15 @@ export interface DueCommand {
   /** The earliest timestamp of the op that carries it, in microseconds since 1970. */
   readonly atUs: number;
   readonly body: Uint8Array;
-  /** From protocol version 6: proposed instead if the disks cannot store the command. It lets later work go first. */
+  /**
+   * From protocol version 6: a command that postpones this one, so that later work can go first. The primary proposes
+   * it instead of `body` if the disks cannot store the result of `body`.
+   */
   readonly postponement?: Uint8Array;
-  /** Whether the command must be expanded if it is proposed at this time. It then waits for an empty pipeline. */
+  /**
+   * Whether the primary must pass the command through `StateMachine.expand` if it proposes it at this time. Such a
+   * command waits until no op is in flight.
+   */
   readonly needsExpansion?: (timestampUs: number) => boolean;
 }
 
@@ -66,13 +75,14 @@ export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checks
   readonly callers?: ReadonlyMap<number, Caller> | undefined;
   readonly load?: RequestLoad;
   /**
-   * The request's number and floor. A request that follows a halted one in the op is halted too, unless its floor is
-   * above the halted request's number. See `StateMachine.isHaltedReply`.
+   * The request's number, and the lowest number whose outcome its client still awaits (`floor`). If an earlier request
+   * of that client in this op stops partway, this one is halted too, unless `floor` is above the earlier one's number.
+   * See `StateMachine.isHaltedReply`.
    */
   readonly number?: number;
   readonly floor?: number;
   readonly session?: number;
-  /** Set if the session rules will pass over it, so that `apply` never gets it. */
+  /** Set if the session rules will skip the request, for example as a duplicate, so that `apply` never receives it. */
   readonly isSkipped?: boolean;
 }
 
@@ -97,21 +107,33 @@ export interface ProposedOp {
 
 /** An estimate of what a request costs to apply. It only guides the primary's batching, so it need not be exact. */
 export interface RequestLoad {
-  /** Groups, such as tenants, share the primary's queue and pipeline. */
+  /**
+   * The group, such as a tenant, that the request belongs to. Groups get fair shares of the primary's queue and
+   * pipeline.
+   */
   readonly group: number;
-  /** All groups whose fences it must wait for, if there are several. */
+  /**
+   * All groups that the request touches, if there are several. It stays queued while any of them is fenced, which means
+   * that its writes are paused.
+   */
   readonly groups?: readonly number[];
-  /** The groups for which it begins a fence. */
+  /** The groups whose writes this request pauses, as when a tenant moves to another cluster. */
   readonly fences?: readonly number[];
   /** The work, where 1 is as much as one op should carry: a few tens of milliseconds. */
   readonly work: number;
   /** Whether it is large, or may turn out to be. Only one op with such requests is in the pipeline at a time. */
   readonly isBulk: boolean;
-  /** Whether it must be expanded. Its group then waits until the applied state has that group's ordinary ops. */
+  /**
+   * Whether the primary must pass the request through `StateMachine.expand`. That reads the applied state, so the
+   * request's group waits until its earlier ops that needed no expansion are applied.
+   */
   readonly needsExpansion?: boolean;
-  /** Whether it needs a prefetch with a long search. Its group waits meanwhile. */
+  /** Whether the request needs a long search to prefetch its rows. Other requests of its group wait meanwhile. */
   readonly needsSearch?: boolean;
-  /** Whether it may have many misses, so that `SegmentedStates.prefetch` should run before it is prepared. */
+  /**
+   * Whether the request may have many cache misses, so that `SegmentedStates.prefetch` should run before it is
+   * prepared.
+   */
   readonly needsPrefetch?: boolean;
 }
 
@@ -155,8 +177,8 @@ export interface SessionInfo {
 }
 
 /**
- * The replica's current data. It has no history, so a query about it sees the present even if it reads a captured
- * state.
+ * What a query can use besides the state that it reads, such as the sessions and the time. The replica keeps no history
+ * of these, so a query sees their current values even if it reads a state that was captured earlier.
  */
 export interface Present<State> {
   readonly state: State;
@@ -204,7 +226,7 @@ export interface WaitingQuery<State> {
 
 /** A query that is answered in slices. Commands may be applied between them. */
 export interface RunningQuery {
-  /** Groups, such as tenants, share the replica's time equally. */
+  /** The group, such as a tenant, that the query belongs to. Groups share the replica's time equally. */
   readonly group: number;
   /** The memory that it holds. The state machine must bound it. */
   readonly memoryBytes: number;
@@ -222,7 +244,7 @@ export interface RunningQuery {
    * handler.
    */
   reset?(): void;
-  /** Its client has cancelled it or has left. */
+  /** Called when the query's client has cancelled it or has left. */
   cancelled?(): void;
   /** The answer that reports that the query has exceeded this time limit. */
   timedOut(limitMs: number): Uint8Array;
@@ -249,15 +271,16 @@ export interface StateMachine<State> {
   /** Whether the answer to this query refers its caller to another cluster, so that it need not wait for a position. */
   readonly isServedElsewhere?: (state: State, body: Uint8Array) => boolean;
   /**
-   * What `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax` bytes. It
-   * needs `weigh`.
+   * Encodes what `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax`
+   * bytes. It is only called if `weigh` is defined too.
    */
   readonly describeSender?: (request: ProposedRequest, versionInForce?: number) => Uint8Array | undefined;
   /**
-   * Runs on the primary alone, before it prepares an op with a request that needs it. Returns the bodies to log for the
-   * first requests, at least one and each within the limit of a request. The others stay queued. It need not be
-   * deterministic, and its result may be discarded. `state` may lack ops that are in flight, so `apply` must check
-   * whatever a body relies on.
+   * Replaces request bodies with the bodies to log, for example a function call with the writes that it made. It runs
+   * on the primary alone, before it prepares an op with a request that has `needsExpansion`. Returns bodies for the
+   * first requests of `op`: at least one, and each within the size limit of a request. The remaining requests stay
+   * queued. It need not be deterministic, and its result may be discarded. `state` may lack ops that are in flight, so
+   * `apply` must check whatever a body relies on.
    */
   readonly expand?: (state: State, op: ProposedOp) => readonly Uint8Array[];
   /**
@@ -286,8 +309,8 @@ export interface StateMachine<State> {
   /** If given, the replica uses it instead of `query`. It returns the same answer, or a way to compute it in slices. */
   readonly startQuery?: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array | RunningQuery;
   /**
-   * Identifies the code that answers queries now, in at most 64 bytes. A backup serves linearizable reads only with the
-   * primary's.
+   * Identifies the code that answers queries now, in at most 64 bytes. A backup serves linearizable reads only if its
+   * id equals the primary's.
    * @default returns ''
    */
   readonly codeId?: () => string;

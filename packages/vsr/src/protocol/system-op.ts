@@ -24,7 +24,10 @@ export type SystemOp =
 export type ProtocolOp =
   /** Excludes all lower incarnations of the replica. */
   | { readonly type: 'fence'; readonly replica: number; readonly incarnation: number }
-  /** An empty op. Like any op, it proves that the op `pipelineMax` below it is committed. */
+  /**
+   * An empty op. It serves to advance the log: as with any op, preparing op n proves that op n - `pipelineMax` is
+   * committed.
+   */
   | { readonly type: 'nothing' }
   /** Every replica takes a checkpoint here. */
   | { readonly type: 'checkpoint' }

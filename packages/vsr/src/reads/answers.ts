@@ -33,12 +33,20 @@ import {
 
 /** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
 const examinedAtOnceMax = 10_000;
-/** Entries examined per step for running queries. It is less, because they keep the replica busy for many steps. */
+/**
+ * Entries examined per step for queries that are past their first slice. It is lower than `examinedAtOnceMax`, because
+ * such queries keep the replica busy for many steps.
+ */
 const runningExaminedMax = 2_000;
-/** Deferred answers that are put in order at once. Few steps start more. */
+/**
+ * The most deferred answers that are sorted into their starting order at once. A step rarely has time to start more.
+ */
 const orderedAtOnceMax = 1_024;
 
-/** Fixes the query's result to the captured state. `startFresh` must follow before the state changes. */
+/**
+ * Schedules a query to be answered from the captured state `at`. The caller must call `startFresh` before the replica's
+ * state changes.
+ */
 export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, newestUs?: number | null): void {
   const { answering } = r.reading;
   if (isUnderWay(r, query)) return;
@@ -120,8 +128,8 @@ function defer<S>(r: Replica<S>, due: DueAnswer<S>): void {
 }
 
 /**
- * Sets aside a query that threw `SegmentUnavailable`. It keeps its captured state, and with it its place among the
- * requests.
+ * Sets aside a query that threw `SegmentUnavailable` until the segment arrives. The query keeps its captured state, so
+ * it still sees no request that was applied later.
  */
 function pause<S>(r: Replica<S>, due: DueAnswer<S>, error: unknown): void {
   awaitSegment(r, error, false);
@@ -164,7 +172,10 @@ const readUs = <S>(r: Replica<S>): number => r.segments.port?.readUs() ?? 0;
 const chargeCaller = <S>(r: Replica<S>, query: ClientQuery, entries: number): void =>
   r.shares.charge(tenantOf(query), senderKey(query), entries / entriesPerMs, r.now / 1000);
 
-/** Charges the caller for the entries since the step's count was `before`. The time of its reads counts as entries. */
+/**
+ * Charges the query's caller for the entries examined since `answering.examined` was `before`. Time spent reading
+ * segments is converted to entries and charged too.
+ */
 function charge<S>(r: Replica<S>, query: ClientQuery, before: number, readUsBefore: number): void {
   r.reading.answering.examined += Math.floor(((readUs(r) - readUsBefore) * entriesPerMs) / 1000);
   chargeCaller(r, query, r.reading.answering.examined - before);
@@ -218,8 +229,8 @@ function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, waiting: (countMax: num
 }
 
 /**
- * Gives slices to the running queries, until their share of the step is used. Returns false if all that remain must
- * rest.
+ * Gives slices to the running queries, until their share of the step is used. Returns false if none can advance,
+ * because their callers must wait after slow handlers.
  */
 export function advanceRunning<S>(r: Replica<S>): boolean {
   const { answering } = r.reading;
@@ -234,8 +245,8 @@ export function advanceRunning<S>(r: Replica<S>): boolean {
   const mayAdvance = (each: RunningAnswer<S>): boolean =>
     each.run.runsHandler !== true || (mayStart(each) && rankOf(r, each.due.query) <= lowestRank);
   while (answering.examined < end) {
-    // Fall back to callers of any rank. The queries of the lowest rank may have finished, or may wait for memory that
-    // another query holds.
+    // Prefer the callers that have used the least time (the lowest rank), but fall back to any caller. The preferred
+    // queries may have finished, or may wait for memory that another query holds.
     const next =
       answering.running.next(mayAdvance) ??
       answering.running.next((each) => each.run.runsHandler !== true || mayStart(each));
@@ -288,7 +299,8 @@ export const clientsWithRunningQueries = <S>(r: Replica<S>): Iterable<ClientId> 
   r.reading.answering.running.clients();
 
 /**
- * Bounds a capture's time by the next op's timestamp. That op is stamped before it commits, and is not in the capture.
+ * The latest time at which a captured state was still current: just before the next op's timestamp, if that op exists.
+ * An op is stamped before it commits, so the clock may have passed an op that the captured state lacks.
  */
 function beforeNextUs<S>(r: Replica<S>, { op }: Captured<S>): number {
   const next = r.wal.entries.get(op + 1)?.header;

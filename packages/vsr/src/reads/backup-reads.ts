@@ -13,11 +13,11 @@ import { captureState } from './waiting-queries.ts';
 // answers once it has applied that op. Time only decides when it gives up.
 
 /**
- * Later reads wait this long for the reply to a request before they get their own. The primary may be far, or the
- * request lost.
+ * While a read-index request is unanswered, a backup waits this long before it sends another for newer reads. It does
+ * not wait for the reply indefinitely, because the primary may be far away or the request lost.
  */
 const askAgainUs = 10_000;
-/** The most replies that a backup may have yet to catch up with. With more, it counts as lagging. */
+/** The most read-index replies whose ops a backup has yet to apply. With more, the backup counts as lagging. */
 const indexesMax = 1_024;
 
 /** How long a read may wait at a backup. */
@@ -34,7 +34,8 @@ export function addBackupRead<S>(r: Replica<S>, query: ClientQuery): void {
   if (r.machine.needsPrimary?.(query.body) === true) return refuseQuery(r, query, 'not-primary');
   const { backup, queries } = r.reading;
   const key = r.reading.querySequence++;
-  // Ask for a read index even if the query is refused below, because only a reply from the primary ends the suspension.
+  // Ask for a read index even if the query is refused below. A backup that has suspended its reads resumes them only
+  // after a reply from the primary.
   backup.wanted = key + 1;
   if (backup.isSuspended || queries.size >= queryQueueMax) return refuseQuery(r, query, 'not-primary');
   const deadlineUs = r.now + backupReadTimeoutUs(r);
@@ -42,7 +43,10 @@ export function addBackupRead<S>(r: Replica<S>, query: ClientQuery): void {
   armTimer(r, 'read-round', r.timing.queryExpiryMs);
 }
 
-/** Refers the waiting reads to the primary, and further ones too, so that they do not each wait for a deadline. */
+/**
+ * Refuses the waiting reads as `not-primary`, so that their clients go to the primary. Later reads are refused at once
+ * until the suspension ends, so that they do not each wait for a timeout.
+ */
 export function suspendBackupReads<S>(r: Replica<S>): void {
   const { backup, queries } = r.reading;
   r.mark('backup-reads-suspended');

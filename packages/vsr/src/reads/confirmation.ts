@@ -73,7 +73,10 @@ function answerIndexRequests<S>(r: Replica<S>): void {
   r.reading.indexRequests = indexRequests.filter(({ round }) => round > confirmedRound);
 }
 
-/** A replication quorum must have confirmed the view since the request's reads arrived. */
+/**
+ * Answers a backup's request for the read index. A replication quorum must have confirmed the view since the reads that
+ * the request covers arrived at the backup.
+ */
 export function sendReadIndex<S>(r: Replica<S>, { from, view, nonce, number }: RequestReadIndexMessage): void {
   if (mayHaveDiverged(r)) return;
   send(r, from, {

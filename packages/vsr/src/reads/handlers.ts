@@ -46,7 +46,7 @@ function onClientQuery<S>(r: Replica<S>, query: ClientQuery): void {
   if (!hasCapacityFor(r, query)) return refuseQuery(r, query, 'overloaded');
   switch (level.type) {
     case 'local':
-      // During replay the state can be arbitrarily old.
+      // Refuse during replay, when the state can be arbitrarily old.
       if (r.applied < r.execution.replayUntil) return refuseQuery(r, query, 'recovering');
       return answer(r, query, captureState(r), isNormalPrimary(r) ? r.now : r.detector.caughtUpUs);
     case 'at-least':
@@ -97,8 +97,8 @@ function onLinearizableQuery<S>(r: Replica<S>, query: ClientQuery): void {
 }
 
 /**
- * How much longer a query may wait for a round that is queued after large prepares. A retry would start at the end of
- * that queue.
+ * How long past its deadline a query may wait while large prepares on the network delay its confirmation round.
+ * Refusing it would not help, because the round for a retry would be delayed as well.
  */
 const queuedRoundUsMax = 30_000_000;
 

@@ -10,7 +10,7 @@ export interface Captured<S> {
   readonly state: S;
   readonly op: number;
   readonly timestamp: number;
-  /** See `SegmentState.generation`. */
+  /** Identifies the checkpoint whose segments `state` reads from. See `SegmentState.generation`. */
   readonly generation: number;
 }
 
@@ -71,7 +71,10 @@ export interface WaitingIndex {
   readonly keys: Map<ClientId, Map<number, number[]>>;
 }
 
-/** A backup's requests for the read index. Each number is a `querySequence`, and covers the queries with lower keys. */
+/**
+ * A backup's requests for the read index. `wanted`, `asked` and `replied` are values of `querySequence`: the queries
+ * with lower keys need an index, have had one requested, and have received one, respectively.
+ */
 export interface BackupReads {
   wanted: number;
   asked: number;
@@ -79,7 +82,10 @@ export interface BackupReads {
   replied: number;
   /** The replies whose ops are not applied yet, oldest first. */
   indexes: readonly Pick<ReadIndexMessage, 'number' | 'op'>[];
-  /** While set, queries are refused at once. A timely reply that could be used without waiting clears it. */
+  /**
+   * While set, the backup refuses linearizable queries at once. It is cleared when a read-index reply arrives in time
+   * and names an op that the backup need not wait for.
+   */
   isSuspended: boolean;
 }
 
@@ -109,10 +115,13 @@ export interface ReadState<S> {
   querySequence: number;
   /** Queries by the request they come after, `client/session/number`. */
   queriesAfter: Map<string, number[]>;
-  /** Queries whose request is applied but whose needed op is not. */
+  /**
+   * The keys of queries that wait only for their `needed` op to be applied. The request that they must follow is
+   * applied already.
+   */
   queriesBehind: Set<number>;
   positionQueries: Map<number, PositionQuery>;
-  /** Null until a query is cancelled. */
+  /** Finds waiting queries by client, for cancellation. Null until a query is cancelled. */
   waitingIndex: WaitingIndex | null;
   answering: Answering<S>;
 }

@@ -42,13 +42,15 @@ export function captureAfterRequest<S>(r: Replica<S>, op: number, request: Clien
   for (const sequence of waiting) {
     const q = r.reading.queries.get(sequence);
     if (q === undefined) continue;
-    // The client may repeat the skipped request in a new session, and must then repeat the query after it.
+    // If the session was evicted, the request was skipped, so report the eviction instead of answering. The client may
+    // repeat the request in a new session, and must then repeat the query after it.
     if (orderOf(r, q.query) === 'evicted') {
       r.reading.queries.delete(sequence);
       notify(r, q.query.client, { type: 'evicted', session: q.query.session });
       continue;
     }
-    // Do not capture partway through an inherited op. The previous primary may have replied to every request in it.
+    // Do not capture the state partway through an op inherited from an earlier view. The previous primary may have
+    // replied to every request in that op, so a linearizable read must see them all.
     const isWhole = op >= q.needed && op > r.replication.inherited;
     const captured = isWhole ? captureWhileApplying(r, op) : null;
     if (captured === null) r.reading.queriesBehind.add(sequence);

@@ -17,7 +17,8 @@ export function loadLog<S>(r: Replica<S>): void {
     if (state === 'faulty') r.mark('damage-found-at-boot');
     if (id !== null) setEntry(r, op, id, header);
   }
-  // This replica may have acknowledged a prepare in an undecidable slot, so it must not nack one.
+  // Mark slots as faulty if recovery could not tell whether they held a prepare. This replica may have acknowledged one
+  // there, so it must not nack it.
   for (const op of r.recovery.recovered.undecided ?? []) {
     r.wal.slots.set(op, { ...emptySlot, faulty: true, olderThan: r.logView + 1 });
   }
@@ -26,7 +27,7 @@ export function loadLog<S>(r: Replica<S>): void {
   }
   r.head = head;
   r.wal.linkedLow = head;
-  // Every primary kept its head within P of its commit number, so everything further down is committed.
+  // Every primary kept its head within `pipelineMax` ops of its commit number, so everything further down is committed.
   r.commit = Math.max(r.durable.commit, head - pipelineMax, r.durable.checkpoint);
   r.execution.replayUntil = r.commit;
   assert(r.commit <= head, () => `op ${r.commit} was committed, but the log ends at ${head}`);

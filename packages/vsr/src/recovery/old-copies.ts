@@ -29,7 +29,8 @@ export function acceptsHistory<S>(r: Replica<S>, m: Message, incarnation: number
   recovery.conflicts.delete(m.from);
   if (m.summary !== undefined) learn(r, m.summary);
   if (!keepsHistory(r)) return true;
-  // A replacement does not inherit the mark of the previous incarnation.
+  // If the sender is a new incarnation, reset the record of how far its log was durable. It starts with an empty disk,
+  // and must not be taken for an old copy.
   recovery.history = withMark(recovery.history, { replica: m.from, incarnation, logView: 0, op: 0 });
   checkOwnMark(r);
   if (
@@ -47,7 +48,10 @@ function conflictWith<S>(r: Replica<S>, their: LogSummary): number | null {
   return droppedOp(own, their) ?? droppedOp(their, own);
 }
 
-/** Adopts higher marks, and the spans that a state sync has skipped. */
+/**
+ * Merges a peer's summary into the local history. It adopts any higher record of how far a replica's log was durable,
+ * and the view spans of ops that this replica skipped in a state sync.
+ */
 function learn<S>({ recovery }: Replica<S>, { marks, spans }: LogSummary): void {
   recovery.history = marks.reduce(withMark, recovery.history);
   const newest = recovery.history.spans.at(-1);
@@ -66,8 +70,9 @@ function isBelowOwnMark<S>(r: Replica<S>): boolean {
 }
 
 /**
- * Marks this replica as an old copy if its log ends below its own mark. A damaged log may do so too, but that replica
- * is already waiting for a primary's log (replica restart, Table E).
+ * Flags this replica as an old copy of its disk if its log ends before the point that it once reported as durable (its
+ * mark). A replica in `recovering-head` is exempt: damage may have shortened its log, and it is already waiting for a
+ * primary's log (replica restart, Table E).
  */
 function checkOwnMark<S>(r: Replica<S>): void {
   const { recovery } = r;
@@ -75,7 +80,10 @@ function checkOwnMark<S>(r: Replica<S>): void {
   recovery.history = { ...recovery.history, isOldCopy: true };
 }
 
-/** Raises this replica's mark before a ping announces it. An old copy continues its recovery instead. */
+/**
+ * Raises this replica's mark, the record of how far its log is durable, before a ping announces it. A replica that
+ * started from an old copy of its disk continues its recovery instead.
+ */
 export function advanceOwnMark<S>(r: Replica<S>): void {
   // Do not raise the mark during state sync, when a fetched checkpoint's op counts as durable before the superblock
   // names it.
@@ -96,8 +104,9 @@ function durableHead<S>(r: Replica<S>): number {
 }
 
 /**
- * Ends an old copy's recovery once it has the head that the primary has reported since this boot. Reaching its own mark
- * is not enough, because it may have acknowledged ops after its last ping.
+ * Ends the recovery of a replica that started from an old copy of its disk, once it has the head that the primary has
+ * reported since this boot. Reaching the op that it last reported as durable is not enough, because it may have
+ * acknowledged more ops after that report.
  */
 function continueRecovery<S>(r: Replica<S>): void {
   const { recovery } = r;

@@ -5,11 +5,17 @@ export interface RecoveryState {
   recovered: RecoveredLog;
   /** Highest op found by the boot's recovery. */
   readonly foundHead: number;
-  /** Replaced whenever it changes, which tells the host to save it. */
+  /**
+   * The facts by which old copies of a disk are recognised. The object is replaced on every change, which tells the
+   * host to save it.
+   */
   history: LogHistory;
   /** The view of the last applied op that was added to the history, or -1. */
   appliedView: number;
-  /** An old copy has recovered once it has this op, which was the head of that view after this boot. */
+  /**
+   * The op that a replica started from an old copy of its disk must reach to count as recovered. It is the head that
+   * the primary of `view` reported after this boot.
+   */
   target: { readonly view: number; readonly op: number } | null;
   /** The peers whose committed logs conflict with this one, each with an op at which they do. */
   readonly conflicts: Map<number, number>;

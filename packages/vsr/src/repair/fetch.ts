@@ -85,8 +85,8 @@ function fetchHeaders<S>(r: Replica<S>): void {
 }
 
 /**
- * Extends the links downwards from the local disk, or from peers if repair is allowed. Returns true once they reach op
- * 1 and its header is known.
+ * Follows parent ids down the log, reading headers from the local disk, or from peers if repair is allowed. Returns
+ * true once the chain reaches op 1 and that op's header is known.
  */
 export function traceToFirstOp<S>(r: Replica<S>): boolean {
   const first = r.wal.entries.get(1);
@@ -111,7 +111,10 @@ export function isNextOpUnobtainable<S>(r: Replica<S>): boolean {
   return [...r.clock.samples.values()].some(({ takenUs }) => r.now - takenUs < failedAttemptsMax * timeoutUs);
 }
 
-/** Whether no peer can supply the op. A standby may have a committed one. */
+/**
+ * Whether no peer can supply the op, which is only certain for a sole voter. Its standbys, if it has any, may have the
+ * op if it is committed.
+ */
 const isOnlyHere = <S>(r: Replica<S>, op: number): boolean => isSoleVoter(r) && (op > r.commit || !hasPeers(r));
 
 /** Reads or requests a missing body. Returns false if no peer can take any further request. */
@@ -167,7 +170,8 @@ export function markUnreadable<S>(r: Replica<S>, op: number, id: Checksum): void
     return startRepair(r);
   }
   const slot = slotAt(r, op);
-  // The prepare found at boot is now damaged, so a parent link must not make it durable.
+  // If the unreadable prepare is the one that the boot found in this slot, forget it. Otherwise the slot would count as
+  // durable as soon as the next op's parent id confirmed that prepare.
   if (slot.found?.id === id) r.wal.slots.set(op, { durable: null, writing: slot.writing, faulty: true });
   if (slot.durable !== id) return;
   if (isOnlyHere(r, op) && bodyAt(r, op)?.header.id !== id) throw irreparable(r, `op ${op} of the log cannot be read`);

@@ -101,7 +101,8 @@ export function onRequestHeaders<S>(r: Replica<S>, m: RequestHeadersMessage): vo
   // header is in memory, continue below it, because the peer needs its ancestors.
   const [op, id] = top === undefined ? [m.high, m.highId] : [top.op - 1, top.parent];
   const isEnough = headers.length > 1 || m.high <= m.low;
-  // Let a peer's scan finish. A slow scan that restarted on each request would never answer.
+  // Ignore the request while headers are still being read from disk for this peer. A slow scan that restarted on each
+  // repeated request would never finish.
   if (!isEnough && r.repair.headerScans.has(m.from)) return;
   const walks = !isEnough && (op < r.wal.low || isOnDisk(r, op, id)) && readLog(r, op, id, {});
   if (walks) {

@@ -36,8 +36,8 @@ export function peerFor<S>(
 }
 
 /**
- * All other replica ids, while ops before the epoch are missing. A former member may have the only copy, and the list
- * of former members does not survive a boot.
+ * Every replica id besides this one and `known`, as further peers to ask while ops from before the current epoch are
+ * missing. A former member may have the only copy, and the list of former members does not survive a boot.
  */
 function possibleFormerMembers<S>(r: Replica<S>, known: readonly number[]): readonly number[] {
   if (r.members.wholeEpoch === r.group.epoch) return [];

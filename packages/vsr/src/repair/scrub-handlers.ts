@@ -21,7 +21,8 @@ const failuresMax = 12;
 
 /** Handles a prepare that the scrubber found damaged. */
 export function onDamageFound<S>(r: Replica<S>, op: number, id: Checksum): void {
-  // Without peers, only a copy in memory can rewrite the slot. Otherwise the next boot must not need the op.
+  // A replica without peers can repair the slot only from a copy in memory. If it has none, it takes a checkpoint, so
+  // that the next boot does not need the op.
   if (!hasPeers(r) && bodyAt(r, op)?.header.id !== id) return checkpointPastDamage(r, op);
   if (op > r.wal.low) return markUnreadable(r, op, id);
   // A trimmed op is not needed and is about to be deleted.

@@ -28,7 +28,10 @@ export interface CheckpointRepair {
 }
 
 export interface ScrubRepair {
-  /** Mutated in place, because a lost log file adds thousands of entries. */
+  /**
+   * The damaged prepares to fetch, by op. The map is mutated in place, because a lost log file adds thousands of
+   * entries.
+   */
   readonly prepares: Map<number, PrepareRepair>;
   readonly checkpoint: CheckpointRepair | null;
 }

@@ -43,7 +43,7 @@ export function takeStashed<S>(r: Replica<S>): void {
     const { header } = prepare;
     if (op === r.head + 1) {
       extendLog(r, prepare);
-      // Adopt the message's commit number, to keep the head within P of the local one.
+      // Adopt the message's commit number, so that the head stays within `pipelineMax` ops of the local commit number.
       commitByMessage(r, m.commit);
     } else if (idAt(r, op) === header.id && !isDurableAt(r, op) && bodyAt(r, op) === null) takeBody(r, prepare);
   }

@@ -18,8 +18,8 @@ import { openAdmission } from '../requests/admission.ts';
 import { startPrepares } from './pipeline.ts';
 import { mayOverlap } from '../requests/expansion.ts';
 
-// Acknowledges, commits and applies ops. These share a module because they are mutually recursive: applying an op can
-// complete the epoch prefix, which releases acks, which commit more ops.
+// Acknowledges, commits and applies ops. These share a module because they are mutually recursive: a replica withholds
+// its acks until it has every op before its epoch, so applying an op can release acks, which commit more ops.
 
 /** Counts an ack of this view for an op above the commit number. */
 export function countAck<S>(r: Replica<S>, op: number, replica: number): void {
@@ -150,8 +150,8 @@ export function afterApply<S>(r: Replica<S>, hasApplied: boolean): void {
   const isExpansionNext =
     (r.applied === r.head || mayOverlap(r)) && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
   if (!hasApplied || !isExpansionNext || !isNormalPrimary(r)) return startPrepares(r);
-  // An expansion takes long, so it gets a step of its own. Meanwhile clients get their replies, and backups apply the
-  // last op.
+  // Expanding the next op's requests (running their mutations) takes long, so do it in a later step. Meanwhile clients
+  // get their replies, and the heartbeat lets backups apply the last op.
   sendHeartbeat(r);
   armTimer(r, 'go-on', 0);
 }

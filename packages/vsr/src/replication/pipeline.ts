@@ -82,8 +82,8 @@ const mayPrepare = <S>(r: Replica<S>): boolean =>
   isNormalPrimary(r) && r.intake.serving && r.head - r.commit < pipelineMax && !checkpointsLag(r) && !epochEnds(r);
 
 /**
- * Whether a bulk op is in flight. After a full bulk op, this stays true while queued requests wait for the gap op that
- * follows it (see requests/op-load.ts).
+ * Whether an op with large (bulk) requests is in flight. An op that is full of them must be followed by an op without
+ * any, so it still counts after it is applied while requests wait for that next op (see requests/op-load.ts).
  */
 const isBulkInFlight = <S>(r: Replica<S>): boolean =>
   r.intake.prepared.some(({ op, bulk }) =>

@@ -25,8 +25,8 @@ export function onReadIndex<S>(r: Replica<S>, m: ReadIndexMessage): void {
   if (m.nonce !== r.nonce || m.number <= backup.replied || m.number > backup.asked) return;
   backup.replied = m.number;
   commitByMessage(r, m.commit);
-  // A read of a past time needs the uncommitted prepares too, because their timestamps bound the time that it may ask
-  // for.
+  // Leave reads to the primary if this backup runs different code, or lacks some of the primary's prepares. Even
+  // uncommitted prepares matter: their timestamps bound the time up to which a read of past data is valid.
   if (r.head < m.head || m.codeId !== (r.machine.codeId?.() ?? '')) return suspendBackupReads(r);
   const isTimely = m.number === backup.asked && r.now - backup.askedUs < backupReadTimeoutUs(r);
   if (backup.isSuspended) backup.isSuspended = !isTimely || r.applied < m.op;

@@ -36,7 +36,8 @@ export function resendPrepares<S>(r: Replica<S>): void {
 }
 
 /**
- * After a view change, backups request the uncommitted prepares that they lack. The answer counts as a transmission.
+ * Counts a large prepare sent for repair as a transmission, so that the resend timer does not send another copy. This
+ * happens after a view change, when backups request the uncommitted prepares that they lack.
  */
 export function noteRepairSent<S>(r: Replica<S>, peer: number, prepare: Prepare): void {
   const { op } = prepare.header;

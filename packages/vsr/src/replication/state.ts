@@ -11,9 +11,9 @@ export interface ReplicationState {
   inherited: number;
   /** Primary: the highest op whose commit a backup wants announced. */
   commitWanted: number;
-  /** Primary: the commit number that it last announced for that reason. */
+  /** Primary: the commit number that it last sent early because of `commitWanted`. */
   commitAnnounced: number;
-  /** Prepares of the current view that arrived before their predecessors. At most 2P. */
+  /** Prepares of the current view that arrived before their predecessors. At most twice `pipelineMax`. */
   stash: Map<number, PrepareMessage>;
 }
 

@@ -122,7 +122,10 @@ export function admit<S>(r: Replica<S>, request: WeighedRequest): void {
   queueWaiting(r, admission);
 }
 
-/** Releases a waiting request that was resent with a higher floor, because its predecessor will never arrive. */
+/**
+ * Handles a resent request that is waiting for an earlier one. If its floor has risen, the client has abandoned the
+ * numbers below the floor, so the request stops waiting for them.
+ */
 export function stopWaiting<S>(r: Replica<S>, request: ClientRequest, admission: Admission | undefined): void {
   if (admission === undefined || !admission.waiting.has(request.number)) return;
   raiseNext(r, admission, request.floor);
@@ -188,7 +191,10 @@ export function takeBatch<S>(
   return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);
 }
 
-/** Refuses a request that the disks cannot store although all space has been freed, and its session's later ones. */
+/**
+ * Refuses a request that the disks cannot store even though all reclaimable space has been freed. The later requests of
+ * its session are refused too.
+ */
 function refuseExcess<S>(r: Replica<S>, request: WeighedRequest, { bytes, commands }: Excess): void {
   const admission = admissionOfQueued(r, request);
   const usedBytes = checkpointBytes(r);

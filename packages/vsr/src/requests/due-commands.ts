@@ -19,7 +19,8 @@ const stepMs = 1000;
 /** How long scheduled commands pause after one did not fit the disks. Clients' deletes may make space meanwhile. */
 const withoutSpaceMs = 10_000;
 /**
- * Replaces `withoutSpaceMs` if the state machine postpones the work, because the next command is then a different one.
+ * The pause used instead of `withoutSpaceMs` if the state machine postpones the work that did not fit. It is shorter,
+ * because the next scheduled command is a different one and may fit.
  */
 const afterPostponementMs = 2000;
 
@@ -37,7 +38,8 @@ export function considerDue<S>(r: Replica<S>): void {
 }
 
 /**
- * Whether a scheduled command must wait for its prefetch, which this starts. The caller asks again when that has ended.
+ * Starts prefetching a scheduled command's data if necessary, and returns whether the command must wait for that.
+ * `considerDue` tries again when the prefetch has ended.
  */
 function awaitsPrefetch<S>(r: Replica<S>, command: SystemOp | null): boolean {
   const { due } = r.intake;
@@ -55,7 +57,8 @@ function awaitsPrefetch<S>(r: Replica<S>, command: SystemOp | null): boolean {
 
 /**
  * Gives up a proposed command that the disks cannot store. It is proposed again when the wait for space ends. If
- * waiting cannot help, its postponement is proposed instead, or it would block all later work.
+ * waiting cannot help, the primary proposes the state machine's command that postpones this work, which would otherwise
+ * block all later scheduled work.
  */
 export function postponeDue<S>(r: Replica<S>, body: Uint8Array): void {
   const { latest } = r.intake.due;

@@ -18,9 +18,9 @@ import { waitingForFences } from './fences.ts';
 import type { WeighedRequest } from './state.ts';
 import { armTimer } from '../core/timers.ts';
 
-// The state machine may replace the bodies of an op's requests before the primary prepares it, such as a call by the
-// writes that it made. A request keeps the client's checksum, so the session table recognises a retry whatever another
-// expansion would give.
+// The state machine may replace the bodies of an op's requests before the primary prepares it, which is called
+// expansion. For example, a mutation call is replaced by the writes that it made. A request keeps the client's
+// checksum, so the session table recognises a retry whatever another expansion would give.
 
 export const canExpand = <S>(r: Replica<S>): boolean =>
   r.machine.expand !== undefined && isInForce('expanded-requests', r.versions.inForce);
@@ -47,8 +47,8 @@ export function schedulerRests<S>(r: Replica<S>): boolean {
 }
 
 /**
- * A query whose age is in this range holds back its client's later mutations. An older query is waiting for something
- * other than those writes.
+ * The age range in which an unanswered query is overdue, and holds back its client's later mutations. A query older
+ * than `max` is waiting for something other than those writes, so holding them back would not help.
  */
 const overdueUs = { min: 50_000, max: 2_000_000 } as const;
 
@@ -93,13 +93,14 @@ export function withoutResting<S>(
   return { ready, resting };
 }
 
-/** The requests of each tenant that go ahead of the other tenants' backlogs. */
+/** How many of each tenant's first requests are ordered ahead of all tenants' remaining requests. */
 const leadingRequests = 4;
 
 /**
- * An expansion may end before its last request, so the clients whose callers have used less time come first. Among
- * equal ranks, so do each tenant's first requests: while ops commit slowly, a tenant can have a long backlog although
- * it has used little time. The rest keep their order, because each change of tenant costs the state machine time.
+ * Orders a batch for expansion, which may stop before the last request. Clients whose callers have used less time (a
+ * lower rank) come first. Within a rank, each tenant's first `leadingRequests` requests come first, because while ops
+ * commit slowly a tenant can have a long backlog although it has used little time. The rest keep their order, because
+ * each change of tenant costs the state machine time.
  */
 export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[]): readonly WeighedRequest[] {
   const clients = new Map<string, { readonly rank: number; tier: number }>();
@@ -134,7 +135,7 @@ function charger<S>(r: Replica<S>): NonNullable<ProposedOp['spent']> {
   };
 }
 
-/** The request, with what the session table already says about it. */
+/** Returns the request, flagged `isSkipped` or `isHalted` if the session table already shows that it will not run. */
 function withVerdict<S>(r: Replica<S>, request: WeighedRequest): ProposedRequest {
   const { apply } = sessionRow(sessionFacts(r, request, { inFlight: false, queueFull: false }));
   if (apply !== 'run') return { isSkipped: true, ...request };

@@ -5,7 +5,9 @@ import type { WeighedRequest } from './state.ts';
 // several tenants waits until none of them is fenced. Later requests that would fence one of those tenants wait behind
 // it, or it could starve.
 
-/** Whether a fence holds the request at this log time. */
+/**
+ * Whether the request must stay queued at this log time, because one of its tenants is fenced (its writes are paused).
+ */
 export function isHeld<S>(r: Replica<S>, { load }: WeighedRequest, timestamp: number): boolean {
   const isFenced = (tenant: number): boolean => (r.machine.fencedUntilUs?.(r.state, tenant) ?? 0) > timestamp;
   return load !== undefined && (load.groups?.some(isFenced) ?? isFenced(load.group));

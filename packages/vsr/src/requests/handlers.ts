@@ -76,7 +76,8 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
     }
     case 'evicted':
       r.mark('evicted');
-      // Refuse first: a client that sent the request only once then knows that it did not run, and can retry it.
+      // Send the refusal before the eviction notice, which alone would leave the outcome unknown. A client that sent
+      // the request only once then knows that it did not run, and can retry it.
       refuseRequest(r, request, 'window-full');
       return notify(r, request.client, { type: 'evicted', session: request.session });
     case 'mismatch': {

@@ -7,10 +7,10 @@ import type { PreparedLoad } from './state.ts';
 // Applying a full op of bulk requests blocks the primary, and then the backups. The next op is a gap without such
 // requests. It commits once the backups have caught up, and what has arrived meanwhile gets ahead of the next bulk op.
 
-// A request that needs expansion must see every earlier write of its tenant. Its whole tenant waits until the pipeline
-// has none of that tenant's ops, so that the primary need not execute them twice. It also waits for any other expanded
-// op, whose commit it would delay. The exception is an expanded op of that tenant alone: it is cheap to repeat, and no
-// other tenant waits for it.
+// A request that needs expansion must see every earlier write of its tenant. So all of that tenant's requests wait
+// until the pipeline has none of its ops, which the primary would otherwise execute twice: to expand, and again to
+// apply. They also wait for any expanded op in the pipeline, because a further expansion would delay its commit. The
+// exception is an expanded op of the same tenant alone: it is cheap to repeat, and no other tenant waits for it.
 
 /** Once a tenant's ordinary requests in the pipeline add up to this much work, its further requests wait. */
 const tenantWorkMax = 2;
@@ -19,7 +19,7 @@ const tenantWorkMax = 2;
  */
 const smallWorkMax = 1 / 8;
 
-/** An op with at least this much bulk work counts as full, and is followed by a gap. */
+/** An op with at least this much bulk work counts as full, and is followed by a gap: an op without bulk requests. */
 const fullWorkMin = 1 / 2;
 /**
  * The most bulk work in one op while several tenants are writing. It is low because other requests wait for that work
@@ -31,8 +31,9 @@ const addTo = (sums: Map<number, number>, { group: tenant, work }: RequestLoad):
   sums.set(tenant, (sums.get(tenant) ?? 0) + work);
 
 /**
- * Returns the pipeline's loads after a system op is prepared. If that op follows a gap, the next bulk op must wait for
- * it. Otherwise both would commit together, and timers that fell due during one bulk op would wait for a second.
+ * Returns the pipeline's loads after a system op is prepared. If that op follows a gap (the op without bulk requests
+ * after a full bulk op), the next bulk op must wait for it. Otherwise both would commit together, and timers that fell
+ * due during one bulk op would wait for a second.
  */
 export function withSystemOp(prepared: readonly PreparedLoad[], applied: number, op: number): readonly PreparedLoad[] {
   if (!prepared.some(({ bulk }) => bulk === 'gap')) return prepared;
@@ -72,7 +73,10 @@ export class OpLoad {
     }
   }
 
-  /** Whether the op may take a request. With an empty pipeline and no gap, it takes any as its first. */
+  /**
+   * Whether the op may take a request with this load. The first request is always accepted if the pipeline is empty,
+   * unless this op is the gap that must stay free of bulk requests.
+   */
   admits(load: RequestLoad | undefined): boolean {
     if (load === undefined) return true;
     const { group: tenant, work, isBulk } = load;
@@ -104,7 +108,7 @@ export class OpLoad {
     return load === undefined ? 0 : (this.ordinary.get(load.group) ?? 0) + (this.bulk.get(load.group) ?? 0);
   }
 
-  /** Whether the op has a request of the same tenant and kind. */
+  /** Whether the op already has a request of the same tenant and the same kind, bulk or ordinary. */
   hasLike(load: RequestLoad | undefined): boolean {
     return load !== undefined && (load.isBulk ? this.bulk : this.ordinary).has(load.group);
   }

@@ -9,9 +9,12 @@ export interface WeighedRequest extends ClientRequest {
 /** The estimated work of an op that this primary has prepared. */
 export interface PreparedLoad {
   readonly op: number;
-  /** Bulk requests wait until this op is applied. After a `full` one, they wait for a `gap` op too. */
+  /**
+   * How this op affects later large (bulk) requests. Unless it is `none`, they wait until this op is applied. A `full`
+   * op must also be followed by a `gap`, an op without bulk requests.
+   */
   readonly bulk: 'none' | 'some' | 'full' | 'gap';
-  /** The work of the other requests, by tenant. */
+  /** The work of the op's requests that are not bulk, by tenant. */
   readonly ordinary: ReadonlyMap<number, number>;
   /** The tenants of its bulk requests. */
   readonly bulkGroups?: readonly number[];
@@ -69,16 +72,24 @@ export interface IntakeState {
   /** The tenant of the latest request. A change of tenant extends `sharedUntilUs`, until which bulk ops stay small. */
   lastGroup: number;
   sharedUntilUs: number;
-  /** The ops with weighed requests. Those that have been applied are dropped with the next batch. */
+  /**
+   * The estimated work of the ops that this primary has recently prepared. Applied ops are dropped with the next batch.
+   */
   prepared: readonly PreparedLoad[];
-  /** By `client/session`; session 0 for a registration. */
+  /** Each session's unapplied requests, keyed by `client/session`. A registration has session 0. */
   admissions: Map<string, Admission>;
   due: Due;
-  /** The host sets this while the disks are nearly full. It covers the work that admission cannot judge. */
+  /**
+   * The host sets this while the disks are nearly full. It keeps mutations and scheduled commands from adding data,
+   * because their writes are not known when requests are admitted.
+   */
   isGrowthStopped: boolean;
-  /** The host sets this while a heap is full and it admits mutation calls all the same. */
+  /**
+   * The usage and limit of a full heap. The host sets this while it still admits mutation calls, which then must not
+   * add data.
+   */
   fullHeap: FullHeap | undefined;
-  /** The host sets this while it lets a voter catch up. */
+  /** The limit on the rate of writes. The host sets it while it slows writes so that a lagging voter can catch up. */
   pace?: Pace | undefined;
 }
 

@@ -6,18 +6,20 @@ import { writesSegments } from './encode.ts';
 import { isKept, updateHeld } from './retention.ts';
 import type { Adoptable } from './state.ts';
 
-// A state holds its changes in memory until it adopts a checkpoint that covers them. Adopting and writing take turns,
-// so that each checkpoint adds only what has changed since the one before.
+// A state holds its changes in memory until it adopts a checkpoint that covers them, which means that it reads them
+// from that checkpoint's segments instead. Each checkpoint is adopted before the next is written, so that the next adds
+// only what has changed since.
 
 /**
- * The most bytes of changes that may await a checkpoint. That is one interval more than a primary allows without a
- * checkpoint quorum, so only a replica that is slower than its peers reaches it.
+ * The most bytes of changes that may await a checkpoint. The primary stops preparing after `dueMax` checkpoint
+ * intervals without a quorum. This limit is one interval higher, so only a replica that is slower than its peers
+ * reaches it.
  */
 const backlogBytesMax = (dueMax + 1) * checkpointIntervalBytes;
 
 /**
- * Starts to adopt the latest written checkpoint, which makes its segments the base of the state. That waits until it is
- * one of the kept checkpoints.
+ * Starts switching the state to read its unchanged data from the segments of the latest written checkpoint. This waits
+ * until that checkpoint is among those that the replica keeps.
  */
 export function considerAdoption<S>(r: Replica<S>): void {
   const { segments: s, checkpointing: c } = r;
@@ -47,8 +49,9 @@ export function isBacklogged<S>(r: Replica<S>): boolean {
 }
 
 /**
- * The first checkpoint in segments writes the whole state. For a large one that takes many intervals, so writes may
- * continue for as long as they did under the earlier schedule: up to half the state's size.
+ * Whether a large state is being stored in segments for the first time, and writes may continue meanwhile. That
+ * checkpoint writes the whole state and takes many intervals. Changes may therefore accumulate up to half the state's
+ * size, as they did between whole-state checkpoints.
  */
 export function isConverting<S>(r: Replica<S>): boolean {
   const { writing } = r.checkpointing;

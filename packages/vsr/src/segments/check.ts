@@ -19,12 +19,15 @@ export function completenessOf<S>({ segments: { fetch } }: Replica<S>): Complete
 
 export function requestSegmentCheck<S>({ segments, checkpointing }: Replica<S>): void {
   segments.fetch.check = 'due';
-  // Check the next base too. The checkpoint in progress may have reused a stored segment that the current base lacks,
-  // and that has been lost since.
+  // If a checkpoint is in progress, check again once the state reads from it. It may reuse a stored segment that has
+  // been lost since, and that the current check misses because the current checkpoint does not refer to it.
   if (checkpointing.writing !== null || segments.adoptable !== null) segments.fetch.checksNextBase = true;
 }
 
-/** Starts a walk of the base if a check is due and no other walk is running. Runs after every event. */
+/**
+ * Starts a walk through the segments of the state's base checkpoint to find missing ones, if a check is due and no
+ * other walk is running. Runs after every event.
+ */
 export function considerSegmentCheck<S>(r: Replica<S>): void {
   const { fetch: f, base } = r.segments;
   const isDue = f.check === 'due' || (f.loss === 'unobtainable' && r.now - f.walkedUs >= recheckUs);

@@ -25,8 +25,8 @@ export function writeSegmented<S>(r: Replica<S>, capture: Capture<S>): void {
 }
 
 /**
- * Whether the checkpoint that is being written must be dropped. If its state has been replaced, the segments that it
- * shares with that state's base may have been released.
+ * Whether the checkpoint that is being written must be dropped. That includes one captured before the replica's state
+ * was replaced, because the existing segments that it refers to may have been deleted.
  */
 export const isDiscarded = <S>(r: Replica<S>, writing: Capture<S>): boolean =>
   r.checkpointing.isDiscarded || writing.generation < r.segments.firstGeneration;
@@ -49,7 +49,8 @@ function* segmentsOf<S>(
     if (error instanceof SegmentUnavailable) encoding.lost = error.segment;
     throw error;
   }
-  // Abandon the write, or it could replace an intact checkpoint of the same op.
+  // If encoding found memory corruption, abandon the write. It could otherwise replace an intact checkpoint of the same
+  // op.
   if (encoding.stored.damage !== undefined) throw new SegmentUnavailable(encoding.stored.root, 'lost');
 }
 

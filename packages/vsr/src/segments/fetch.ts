@@ -9,11 +9,15 @@ import { isOverdue, isPastDelivery, nextToAsk, withTime } from '../retransmissio
 import { armSegmentTimer, isKept, updateHeld } from './retention.ts';
 import type { Rooted, SegmentFetch, SegmentRequest, Wanted } from './state.ts';
 
-// Fetches segments by name, for state sync and for repair. A name proves its bytes, so any peer may supply any segment.
+// Fetches segments by name, for state sync and for repair. A segment's name is the hash of its bytes, so any peer may
+// supply any segment.
 
 /** Requests in flight across all peers. This bounds the data that can delay a heartbeat or an ack. */
 const requestsUsual = 4;
-/** No commit waits for a replica during state sync, so it may add this many to fill a link with long round trips. */
+/**
+ * The most requests beyond `requestsUsual` during state sync, to fill a link with long round trips. They are affordable
+ * then, because no commit waits for a syncing replica's ack.
+ */
 const extraRequestsMax = 28;
 /**
  * How much each prompt answer widens the window of requests in flight. The window then grows by a quarter per round
@@ -22,14 +26,19 @@ const extraRequestsMax = 28;
 const extraPerAnswer = 1 / 4;
 /** The delay that the extra requests may add to a link: half of the shortest failure timeout. */
 const queuedUsMax = 100_000;
-/** The most answers that wait for the disk. They share its syncs. */
+/** The most answers from peers that may be waiting to be written. Answers that wait together share one disk sync. */
 const storingMax = 32;
-/** Names that a walk lists at once: enough to keep the requests and the disk busy. */
+/** The most missing segments that the disk lists at once: enough to keep the requests and the disk busy. */
 const listedMax = 2_048;
 assert((requestsUsual + extraRequestsMax) * segmentsPerMessageMax <= listedMax / 2, 'half a list fills all requests');
-/** Lost segments that are remembered. A walk finds the rest. */
+/**
+ * The most segments that are remembered from failed reads. The scan of the checkpoint that follows finds any others.
+ */
 const needsMax = 1_024;
-/** Repair timeouts before another peer is asked, and before a silent peer is no longer waited for. */
+/**
+ * Two delays, in multiples of `repairTimeoutMs`: until an unanswered request goes to another peer, and until the
+ * replica stops waiting for a silent peer.
+ */
 const requestTimeouts = 4;
 const silenceTimeouts = 32;
 assert(requestTimeouts < silenceTimeouts, 'a request expires before its peer counts as silent');
@@ -55,7 +64,7 @@ export function needSegment<S>(r: Replica<S>, name: Checksum, isCurrent: boolean
   const need = { firstUs: known?.firstUs ?? r.now, lastUs: r.now, isCurrent: isCurrent || known?.isCurrent === true };
   f.needs.set(name, need);
   if (need.isCurrent || r.now >= f.erasedUntilUs) want(r, name);
-  // Have the whole base checked, because damage rarely affects only one segment.
+  // Schedule a check of the whole checkpoint that the state reads from, because damage rarely affects only one segment.
   if (known === undefined && base !== null) noteIncomplete(r, base);
   requestSegments(r);
 }
@@ -92,8 +101,8 @@ export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading:
 }
 
 /**
- * Stops fetching. A repair starts again later if its checkpoint is still in use, and work that waits reports its
- * segment again.
+ * Stops fetching segments. An interrupted repair starts again later if its checkpoint is still in use. Work that waits
+ * for a segment requests it again when its next attempt fails.
  */
 export function abandonWalk<S>(r: Replica<S>): void {
   const f = r.segments.fetch;
@@ -135,7 +144,10 @@ function continueWalk<S>(r: Replica<S>): void {
   r.out.push({ type: 'list-missing-segments', walk: f.walk.id, root: f.walk.root, countMax: listedMax });
 }
 
-/** Segments that work waits for come first. Returns false if there is nothing to ask this peer for. */
+/**
+ * Requests a batch of missing segments from a peer, starting with those that a failed read is waiting for. Returns
+ * false if there is nothing to ask this peer for.
+ */
 function requestFrom<S>(r: Replica<S>, peer: number): boolean {
   const f = r.segments.fetch;
   const names: Checksum[] = [];
@@ -183,8 +195,8 @@ function endRequest(f: SegmentFetch, request: SegmentRequest): void {
 }
 
 /**
- * Frees overdue requests for other peers. Their own peer is asked again only when its answer can no longer be in
- * transit.
+ * Ends overdue requests, so that other peers can be asked for their segments. The peer that did not answer is asked
+ * again only when its answer can no longer be in transit.
  */
 export function expireRequests<S>(r: Replica<S>): void {
   const f = r.segments.fetch;
@@ -202,7 +214,8 @@ export function expireRequests<S>(r: Replica<S>): void {
 export function takeUnobtainable<S>(r: Replica<S>): readonly Checksum[] {
   const f = r.segments.fetch;
   const peers = otherReplicas(r);
-  // Each failed checkpoint lengthens the wait, because on a slow link one answer may take longer.
+  // Double the wait for each checkpoint that state sync failed to complete, because on a slow link a single answer may
+  // take longer than the wait.
   const longAgoUs = r.now - timeoutsUs(r, silenceTimeouts * 2 ** f.incomplete.length);
   // A peer also counts as silent if it ignores only segment requests, because one whose disk hangs still answers pings.
   const ignoresRequests = (peer: number): boolean =>

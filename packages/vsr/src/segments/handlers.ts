@@ -36,8 +36,8 @@ import type { Rooted, Walk } from './state.ts';
 /** Steps of an adoption per slice: a few milliseconds of work. */
 const adoptionStepsMax = 4;
 /**
- * Repair timeouts for which work must keep failing before the state is dropped. A peer may be about to write the
- * segment.
+ * How long work must keep failing on a segment that no peer has, in multiples of `repairTimeoutMs`, before the replica
+ * drops its state and reloads. It waits because a peer may be about to write the segment.
  */
 const retryTimeouts = 4;
 
@@ -98,7 +98,8 @@ function endWalk<S>(r: Replica<S>, walk: Walk, missing: Checksum | null): void {
     f.walkedUs = r.now;
   }
   if (walk.isForLoading) onLoadingWalked(r, walk.root, missing);
-  // Check the base too. Later checkpoints inherit unchanged segments, so it may lack the same one.
+  // Also check the checkpoint that the current state reads from. Checkpoints share their unchanged segments, so it may
+  // lack the same segment.
   else if (missing !== null && base !== null && base.root !== walk.root) noteIncomplete(r, base);
   updateHeld(r);
 }
@@ -150,7 +151,7 @@ export function onSegmentsStored<S>(r: Replica<S>, names: readonly Checksum[], s
   requestSegments(r);
 }
 
-/** Repeats the work that has met a lost segment. What fails again reports its segment again. */
+/** Retries the queries and ops that failed on a lost segment. Any that fails again requests its segment again. */
 function resumeWork<S>(r: Replica<S>): void {
   r.segments.isExpansionPaused = false;
   resumeAnswers(r);
@@ -177,7 +178,7 @@ function giveUp<S>(r: Replica<S>, names: readonly Checksum[]): void {
     const need = f.needs.get(name);
     return need?.isCurrent === true && need.lastUs - need.firstUs >= timeoutsUs(r, retryTimeouts);
   });
-  // State sync is about to replace the state anyway.
+  // Reload the state if it needs a segment that no peer has, unless state sync is about to replace it anyway.
   if (needed !== undefined && r.execution.stateLoaded && r.stateSync.syncing === null) reloadState(r, needed);
 }
 

@@ -8,7 +8,10 @@ import { newSlice, startPrefetch } from './prefetch.ts';
 // For example, while the rows for one tenant's bulk update are searched for on disk, another tenant's insert is
 // prepared and committed.
 
-/** Tenants that search at once. Each keeps a state and a page of keys in memory. */
+/**
+ * The most tenants that may search for a request's rows in advance at once. Each search keeps a state and a page of
+ * keys in memory.
+ */
 const searchesMax = 16;
 /**
  * Limits on the unfinished prefetches of requests that need no search. The limit per tenant keeps one tenant from
@@ -37,9 +40,9 @@ export function forgetUnqueued<S>({ segments, intake }: Replica<S>): void {
 }
 
 /**
- * Starts searches, and sets aside the requests that wait for one, with the later requests of their clients. A write
- * could void a search, so it starts after its tenant's earlier requests are applied, and the later ones wait until it
- * is prepared.
+ * Starts the searches that prefetch a request's rows, and sets aside the requests that wait for one, with the later
+ * requests of their clients. A write could invalidate a search. So a search starts only after its tenant's earlier
+ * requests are applied, and the tenant's later requests wait until the searching request is prepared.
  */
 function withoutSearching<S>(r: Replica<S>, queue: WeighedRequest[], timestamp: number): Divided {
   const s = r.segments;

@@ -31,11 +31,13 @@ const waitUsMax = 3_000_000;
  */
 const dueUsMax = 20_000;
 /**
- * Rows that are skipped after each sample while none waits for the disk. The period is a prime, so that patterns seldom
- * hide.
+ * While no read waits for the disk, a prefetch only samples: it reads one row and then skips this many. The period of
+ * 31 is a prime, so that it seldom matches a regular pattern in the keys.
  */
 const skippedRows = 30;
-/** Rows and requests that are all prefetched after a wait for a slow disk. */
+/**
+ * After a read has waited for a slow disk, this many rows and requests are prefetched in full instead of being sampled.
+ */
 const alertRows = 256;
 /**
  * The interval at which waiting prefetches are polled. It is only a fallback, because the host fires the timer as soon
@@ -57,7 +59,7 @@ export const newSlice = <S>(r: Replica<S>): Slice => ({
 
 const isSpent = <S>(r: Replica<S>, slice: Slice): boolean => slice.stepsLeft <= 0 || readUs(r) >= slice.untilReadUs;
 
-/** Call it when a write or a prefetch has had a miss. */
+/** Records a cache miss of a write or a prefetch. On a slow disk, the next rows are then prefetched in full. */
 export function noteMiss<S>({ segments }: Replica<S>): void {
   if (segments.port?.isSlow() === true) segments.alertRows = alertRows;
 }
@@ -66,11 +68,16 @@ export interface PrefetchOptions {
   readonly timestamp: number;
   /** If given, the prefetch starts at once, within this slice's budget. */
   readonly slice?: Slice;
-  /** Earlier ops have yet to be applied, so searching would be wasted. */
+  /**
+   * Set if earlier ops have yet to be applied. The prefetch then skips searches, whose results those ops could change.
+   */
   readonly isEarly?: boolean;
 }
 
-/** Returns whether the prefetch is unfinished. It is then listed under its owner until it ends. */
+/**
+ * Starts prefetching the data of `requests`. Returns true if the prefetch is unfinished, in which case it stays in
+ * `prefetches` under `owner` until it ends.
+ */
 export function startPrefetch<S>(
   r: Replica<S>,
   owner: PrefetchOwner,

@@ -8,7 +8,8 @@ import { abandonWalk } from './fetch.ts';
 import { oldestUnwritten, updateHeld } from './retention.ts';
 import type { Rooted } from './state.ts';
 
-// Releases bases without waiting for their readers. Clients repeat the queries that this ends.
+// A base is a checkpoint whose segments a state in memory reads from. These functions release bases even if queries
+// still read them. Those queries are refused, and their clients repeat them.
 
 /** How long a reader may still use an old state, with a wide margin. */
 const staleReadsUs = 5 * queryRunMsMax * 1000;
@@ -43,7 +44,10 @@ export function replaceBase<S>(r: Replica<S>, opened: (Rooted & { readonly state
   updateHeld(r);
 }
 
-/** Releases every base before the op of an erasure. Returns false while the state or a checkpoint still needs one. */
+/**
+ * For an erasure, releases every checkpoint before `op` that states in memory still read from. Returns false while the
+ * current state or an unwritten checkpoint needs one.
+ */
 export function releaseForErasure<S>(r: Replica<S>, op: number): boolean {
   const s = r.segments;
   if (s.base === null) return true;

@@ -12,7 +12,10 @@ import type { Replica } from '../replica.ts';
 
 export const armSegmentTimer = <S>(r: Replica<S>): void => armTimer(r, 'segments', r.timing.repairTimeoutMs);
 
-/** Keeps the current state readable until the result is called, unless an erasure or a new state comes first. */
+/**
+ * Keeps the current state's segments on disk until the returned function is called. An erasure or a replacement of the
+ * state releases them sooner.
+ */
 export function holdState<S>({ segments }: Replica<S>): () => void {
   const hold = { generation: segments.generation };
   segments.hostHolds.add(hold);
@@ -31,7 +34,10 @@ export function oldestUnwritten<S>({ segments, checkpointing: { waiting, writing
   return (writing ?? waiting ?? segments).generation;
 }
 
-/** Releases the earlier bases that no state reads any more, and looks again later if some remain. */
+/**
+ * Releases the earlier checkpoints whose segments no state in memory reads any more, and checks again later if some
+ * remain.
+ */
 export function releaseRetired<S>(r: Replica<S>): void {
   const s = r.segments;
   if (s.retired.length === 0) return;
@@ -42,8 +48,8 @@ export function releaseRetired<S>(r: Replica<S>): void {
   s.retired = s.retired.slice(released.length);
   assert((s.retired[0]?.generation ?? oldest) >= oldest, 'bases are released oldest first');
   updateHeld(r);
-  // Trim again if a released base's checkpoint is already deleted. Its segments were still held during that earlier
-  // trim.
+  // If a released checkpoint's file is already deleted, trim again to reclaim its segments. The trim that deleted the
+  // file had to keep them, because a state still read them.
   if (released.some(({ ref }) => !isKept(r, ref.checksum))) trimLog(r, true);
   if (s.retired.length > 0) armSegmentTimer(r);
 }
@@ -60,8 +66,9 @@ export function updateHeld<S>(r: Replica<S>): void {
 }
 
 /**
- * Lets a full disk drop what abandoned transfers have left, although the target of state sync is incomplete. The
- * permission ends with the walk.
+ * Lets a full disk delete the segments left by abandoned transfers. The disk normally reclaims nothing while a
+ * checkpoint is incomplete, as the target of state sync is. The permission ends when the target's segments have been
+ * fetched.
  */
 export function freeSpaceForSync<S>(r: Replica<S>): void {
   const {

@@ -10,7 +10,7 @@ export interface Rooted {
   readonly root: Checksum;
 }
 
-/** The outcome of encoding a capture. It is filled in as the disk draws the segments. */
+/** The outcome of encoding a captured state as segments. It is filled in as the checkpoint writer consumes them. */
 export interface Encoding<S> {
   stored: StoredState<S> | null;
   lost: Checksum | null;
@@ -52,9 +52,12 @@ export interface SegmentRequest {
 export interface Walk extends Rooted {
   /** Distinguishes the disk's answers from those to an earlier walk. */
   readonly id: number;
-  /** The checkpoint is being loaded, which waits for the result. */
+  /** Set if the checkpoint is being loaded, and the load waits for this walk to finish. */
   readonly isForLoading: boolean;
-  /** The checkpoint was the base when the walk began, so the result shows whether the replica is a complete copy. */
+  /**
+   * Set if the current state read from this checkpoint when the walk began. The result then shows whether the replica
+   * has all of its data.
+   */
   readonly isOfBase: boolean;
   /**
    * `due`: the disk should be asked for more names. `listing`: it has been. `fetching`: nothing has changed since its
@@ -84,19 +87,22 @@ export interface SegmentFetch {
   /** No request is sent before this time, because the disk was full. */
   pausedUntilUs: number;
   /**
-   * Until this time only segments of the current state are fetched, so that a late reader cannot bring erased data
-   * back.
+   * Until this time, only segments of the current state are fetched. After an erasure, a query on an older state could
+   * otherwise fetch erased data back from a peer.
    */
   erasedUntilUs: number;
   walk: Walk | null;
   walks: number;
-  /** The progress of a requested walk of the base. */
+  /** The progress of a requested check that the disk has every segment that the current state reads. */
   check: 'none' | 'due' | 'walking';
-  /** Another check is due once the state has adopted its next base. */
+  /** Another check is due once the state has switched to the checkpoint that is now in progress. */
   checksNextBase: boolean;
-  /** What walks of the base have found since the last one that found it complete. See `Completeness`. */
+  /**
+   * Whether segments of the current state are missing: `fetching` while peers are asked for them, `unobtainable` if
+   * none supplied them. It is null again once a check finds every segment.
+   */
   loss: 'fetching' | 'unobtainable' | null;
-  /** When the last walk of the base ended. */
+  /** When the last check of the current state's segments ended. */
   walkedUs: number;
   /** Checkpoints that lack a segment, and wait for their walk. */
   damaged: readonly Rooted[];
@@ -116,7 +122,7 @@ export interface Prefetch<S> {
     readonly attempts: number;
     readonly sinceUs: number;
   }[];
-  /** The rows to skip before the next sample. */
+  /** The rows still to skip before the next one is read. While the disk is fast, a prefetch reads only a sample. */
   skips: number;
   readonly isEarly: boolean;
   readonly startUs: number;
@@ -145,20 +151,29 @@ export interface SegmentState<S> {
   /** The bytes that the checkpoint schedule has counted since the boot, and how many of them the base covers. */
   appliedBytes: number;
   adoptedBytes: number;
-  /** The queued requests that search ahead, at most one of each tenant. */
+  /** The queued requests whose rows are being searched for in advance, at most one for each tenant. */
   searches: readonly WeighedRequest[];
   /** The unfinished prefetches, in the order of their turns. */
   readonly prefetches: Map<PrefetchOwner, Prefetch<S>>;
   /** The queued requests and the scheduled command whose prefetch has begun. */
   readonly prefetched: WeakSet<WeighedRequest>;
   prefetchedCommand: Checksum | null;
-  /** The rows and requests that are still prefetched in full, because a write has lately waited for a slow disk. */
+  /**
+   * How many more rows and requests are prefetched in full instead of being sampled. It is raised whenever a write
+   * waits for a slow disk.
+   */
   alertRows: number;
   /** An expansion has met a lost segment, so nothing is prepared until the next attempt. */
   isExpansionPaused: boolean;
-  /** Replay waits for the peers to confirm the base: until this time, or for the state sync that replaces it. */
+  /**
+   * Set while replay waits for the peers to confirm the loaded checkpoint's checksum. It holds the end of that wait, or
+   * `syncing` if state sync is replacing the checkpoint.
+   */
   unconfirmed: { readonly untilUs: number } | 'syncing' | null;
-  /** The latest segment that no peer could supply. From then on, a checkpoint is walked before it is loaded. */
+  /**
+   * The latest segment that no peer could supply. Once this is set, each checkpoint is checked for missing segments
+   * before it is loaded.
+   */
   unobtainable: Checksum | null;
   /** The op that was applied when the state was dropped for lack of a segment. */
   droppedAt: number;

@@ -10,7 +10,7 @@ import {
 import type { SessionEntry } from './state.ts';
 
 // The state machine's hash does not cover the session table, so state reports hash it separately. A small table is
-// hashed in full. A large one is hashed in rotating shares.
+// hashed in full. A large one is split into shares, and each report hashes the next share.
 
 /** The approximate number of sessions in one report. */
 const sessionsPerReport = 64;

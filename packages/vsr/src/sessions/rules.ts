@@ -102,8 +102,9 @@ export function sessionFacts<S>(
 }
 
 /**
- * Whether the request's predecessor was halted. A client that has seen that reply raises its floor past all requests
- * that it has sent, so a request whose floor still covers the predecessor was sent without knowing.
+ * Whether the client sent this request without knowing that its previous one was halted, which means stopped partway. A
+ * client that has seen the halted reply raises its floor past all requests that it has sent. So a floor at or below the
+ * previous request's number shows that it had not seen the reply.
  */
 export function followsHalt<S>(r: Replica<S>, { client, session, number, floor }: ClientRequest): boolean {
   const entry = floor < number ? r.clientTable.sessions.get(client) : undefined;

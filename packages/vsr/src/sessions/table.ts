@@ -70,13 +70,14 @@ export function rewriteOutcomes<S>(r: Replica<S>, lastOp: number, rewrite: (body
       seal(entry);
     }
   }
-  // Evict only at the end, because the order of the table differs between replicas.
+  // Evict only after all outcomes are rewritten. Replicas iterate over the table in different orders, so evicting
+  // within the loop could choose different sessions.
   evictLargest(r);
 }
 
 /**
- * A visitor's session that stores more is evicted before any other. The smaller ones fill at most a quarter of the
- * table.
+ * A session of a visitor (a caller without a token) that stores more outcome bytes than this is evicted before any
+ * other. Visitors' sessions below this size fill at most a quarter of the table.
  */
 const visitorBytesMax = 4_096;
 

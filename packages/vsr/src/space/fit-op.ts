@@ -17,7 +17,9 @@ import { checkpointBytes, rewrittenSoFar, wholeStateBytes } from './state.ts';
 const opBytesMax = 200_000 * 16_384;
 /** For this long after a refusal, the primary assumes that waiting would free no more space than it did then. */
 const refusingUs = 30_000_000;
-/** The limits that are tried for work that can end early. */
+/**
+ * The row limits to try, highest first, for a write that does not fit the disks but can stop after some of its rows.
+ */
 const rowLimits = [2_500, 625, 150, 40, 10, 1] as const;
 /**
  * A row limit so high that it cuts no write short. Like any limit, it postpones the state machine's background work.
@@ -37,18 +39,18 @@ export function hasAmpleSpace<S>(
   return checkpointBytes(r) + Math.min(stateBytes, opBytesMax * (opsInFlight + 1)) <= limitBytes;
 }
 
-/** A first request that does not fit. */
+/** Describes an op's first request if even that request alone does not fit the disks. */
 export interface Excess {
-  /** The checkpoint bytes after it. */
+  /** The estimated total that checkpoints must write (`checkpointBytes`) if the request is applied. */
   readonly bytes: number;
-  /** The indexes of its commands that are to blame. */
+  /** The indexes of the request's commands that do not fit. */
   readonly commands: readonly number[];
 }
 
 export interface Fitted {
   /** How many of the requests fit. */
   readonly count: number;
-  /** The requests to log. They may begin with a limit. */
+  /** The requests to log. The first may be a `limit` system op, which caps the rows that the next request changes. */
   readonly logged: readonly ClientRequest[];
   readonly excess?: Excess;
 }
@@ -110,8 +112,8 @@ function blamed(commandBytes: readonly number[], freeBytes: number): readonly nu
 }
 
 /**
- * The first request under the highest limit with which it fits, or null. While space is being freed, no write is cut
- * short.
+ * Returns the request preceded by the highest row limit under which it fits the disks, or null if there is none. While
+ * space is being freed, only the limit that cuts no write short is tried.
  */
 function shorten<S>(r: Replica<S>, timestamp: number, request: ClientRequest): Fitted | null {
   const limit = (rowsMax: number): ClientRequest => systemRequest(r.hasher, { type: 'limit', rowsMax });
@@ -144,7 +146,10 @@ export function fitOp<S>(r: Replica<S>, timestamp: number, requests: readonly Cl
   return fitted;
 }
 
-/** Sets aside the other clients' requests for one op after a client has waited for space. */
+/**
+ * After a client's request has waited for disk space, reserves the next op for that client by setting the other
+ * clients' requests aside.
+ */
 export function withWaitingFirst<S, R extends ClientRequest>(
   { space }: Replica<S>,
   queue: R[],

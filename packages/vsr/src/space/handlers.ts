@@ -2,7 +2,10 @@ import type { SpaceReport } from '../protocol/event.ts';
 import type { Replica } from '../replica.ts';
 import { startPrepares } from '../replication/pipeline.ts';
 
-/** Takes the host's latest view of the disks, and tries again if that can change the verdict on the waiting op. */
+/**
+ * Records the host's latest report on disk space. If an op is waiting for space, tries it again when the report could
+ * change whether it is prepared or refused.
+ */
 export function onCheckpointSpace<S>(r: Replica<S>, { limitBytes, outlook, isLogInTheWay }: SpaceReport): void {
   const { space } = r;
   const isWorse = outlook !== space.outlook && outlook !== 'freeing';

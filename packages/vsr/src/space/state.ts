@@ -16,11 +16,11 @@ export interface SpaceState {
   limitBytes: number;
   outlook: SpaceOutlook;
   isLogInTheWay: boolean;
-  /** The checkpoint bytes after the op that the primary waits to prepare, or null. */
+  /** While an op waits for disk space, the value that `checkpointBytes` would have after it. Otherwise null. */
   wantedBytes: number | null;
   /**
-   * The sender of that op's first request. It goes first after the wait, or smaller writes would take the freed space
-   * each time.
+   * The client whose request waits for disk space. It goes first after the wait, or smaller writes would take the freed
+   * space each time.
    */
   waitingClient: string | null;
   /**
@@ -52,11 +52,14 @@ const capturesMax = 8;
 export const wholeStateBytes = <S>(r: Replica<S>, state: S = r.state): number =>
   r.segments.states?.storedBytes?.(state) ?? r.machine.sizeBytes?.(state) ?? 0;
 
-/** The checkpoint bytes now, or after further work that costs `addedBytes` and leads to `state`. */
+/**
+ * A high estimate of the total that checkpoints must write for the changes since the boot. With `addedBytes` and
+ * `state`, it includes further work that costs that much and leads to that state.
+ */
 export const checkpointBytes = <S>(r: Replica<S>, addedBytes = 0, state: S = r.state): number =>
   r.space.capturedBytes + Math.min(r.space.openBytes + addedBytes, wholeStateBytes(r, state));
 
-/** The part of the checkpoint bytes that is on this replica's disk. */
+/** The part of `checkpointBytes` that this replica has already written to its disk. */
 export function storedCheckpointBytes<S>({ space, segments }: Replica<S>): number {
   const baseOp = segments.base?.ref.header.op ?? 0;
   return space.captures.findLast(({ op }) => op <= baseOp)?.bytes ?? 0;

@@ -71,7 +71,8 @@ export function onSyncTimer<S>(r: Replica<S>): void {
 export function onCheckpointOffer<S>(r: Replica<S>, m: CheckpointOfferMessage): void {
   const s = r.stateSync.syncing;
   if (s === null) return;
-  // Keep a holder's old offer. It continues to serve a replaced checkpoint, and reports when it cannot.
+  // Ignore a new offer from a peer that has already offered the checkpoint being fetched. The peer keeps serving that
+  // checkpoint even after it has newer ones, and reports when it no longer can.
   if (s.phase !== 'asking' && checkpointHolders(s).includes(m.from)) return;
   const offers = new Map(s.offers).set(m.from, m.offers);
   r.stateSync.syncing = { ...s, offers };
@@ -195,7 +196,10 @@ export function onSyncDurable<S>(r: Replica<S>): void {
 const isOfUse = <S>(r: Replica<S>, { header }: CheckpointRef): boolean =>
   header.op >= r.checkpoint && !(r.execution.stateLoaded && header.op <= r.applied);
 
-/** A checkpoint that could not be completed waits some rounds, so that other offers and the local log are tried. */
+/**
+ * Whether to skip this checkpoint for now, because an earlier attempt could not fetch all its segments. It is skipped
+ * for `roundsMax` rounds, so that other offers and the local log are tried.
+ */
 const isPostponed = <S>(r: Replica<S>, { checksum }: CheckpointRef): boolean =>
   r.segments.fetch.incomplete.includes(checksum) && (r.stateSync.syncing?.rounds ?? 0) < roundsMax;
 

@@ -24,8 +24,8 @@ export function watchForTrimmedLog<S>(r: Replica<S>): void {
   if ((!isTrimmed && !isLogDamaged) || r.applied >= r.commit) return;
   if (r.wal.linkedLow <= next && (isDurableAt(r, next) || r.wal.bodies.has(next))) return;
   if (readsOwnHeaders(r)) return;
-  // Reset the repair attempts. If the checkpoint is gone, log repair gets a full series again, during which acks are
-  // sent.
+  // Reset the count of failed repair attempts. If the peer's checkpoint turns out to be gone, log repair then gets all
+  // its attempts again before the next state sync, and the replica sends acks meanwhile.
   if (isLogDamaged) stopRepair(r);
   beginSync(r, isLogDamaged);
 }

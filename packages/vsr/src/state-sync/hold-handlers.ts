@@ -5,7 +5,8 @@ import type { Hold } from '../checkpoint/state.ts';
 import type { PingMessage } from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 
-// Ends the holds for peers in state sync, and deletes what only they kept.
+// A hold keeps checkpoints and log for a peer in state sync. These handlers end holds, and delete the data that nothing
+// else needs.
 
 /** A peer that neither fetches nor applies anything for this long has finished, stalled or gone. */
 const idleUs = 10_000_000;
@@ -18,13 +19,17 @@ function release<S>(r: Replica<S>, isOver: (hold: Hold) => boolean): void {
   finishCompaction(r);
 }
 
-/** Follows a peer through its pings. It needs nothing below its own newest checkpoint. */
+/**
+ * Updates what is kept for a syncing peer from its ping. The peer needs no checkpoint or log below its own newest
+ * checkpoint.
+ */
 export function followHeldPeer<S>(r: Replica<S>, { from, checkpoint, reports }: PingMessage): void {
   const hold = holdFor(r, from);
   if (hold === undefined) return;
   const checkpointOp = checkpoint?.op ?? 0;
   const reportedOp = reports[0]?.op ?? 0;
-  // The fetched checkpoint may still be the newest, so only a later one shows that the peer has caught up.
+  // The peer has caught up once it reports a checkpoint later than the one it fetched, and as new as this replica's.
+  // Reporting the fetched one proves nothing: the peer may still need the log after it.
   const hasCaughtUp = hold.refs.length === 0 && checkpointOp > hold.op && checkpointOp >= r.checkpoint;
   if (hasCaughtUp) return release(r, (each) => each === hold);
   setHold(r, {

@@ -23,7 +23,10 @@ const sliceBytes = 32_768;
  * rows has many times more.
  */
 const entriesAtOnceMax = 2_048;
-/** Entries settled per slice. Settling only puts them in place, so it is cheaper than decoding. */
+/**
+ * Entries per slice of `StateDecoder.settle`, which puts decoded entries into the state's structures. That is cheaper
+ * than decoding them, so the limit is higher.
+ */
 const settledAtOnceMax = 4 * entriesAtOnceMax;
 /** How many checkpoints that could not be completed are remembered: enough for the offers of two peers. */
 const incompleteMax = 4;

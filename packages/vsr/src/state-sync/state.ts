@@ -17,7 +17,8 @@ export interface Loading<S> {
   decoded: number;
   readonly decoder: ContentDecoder<S>;
   /**
-   * Whether the disk has all of its segments. A boot assumes so, which keeps its time independent of the state's size.
+   * Whether the disk has all of the checkpoint's segments. A boot assumes so without checking, which keeps the boot
+   * time independent of the state's size.
    */
   segments: 'assumed' | 'unknown' | 'fetching';
   /** The segment that the last attempt to open the state could not read. */
@@ -41,7 +42,7 @@ export interface Syncing<S> {
   readonly rounds: number;
   /** The target is the damaged local checkpoint. No peer offers it, but peers may have its missing parts. */
   readonly isOwn: boolean;
-  /** The next op is not trimmed, but no peer can read it. */
+  /** Set if state sync began because no peer could supply the next op, although it is not trimmed. */
   readonly isLogDamaged: boolean;
   /** What each replica offered, by id. */
   readonly offers: ReadonlyMap<number, CheckpointOfferMessage['offers']>;
@@ -56,7 +57,10 @@ export interface Syncing<S> {
   readonly content: CheckpointContent<S> | null;
   /** The round-robin index. It advances after each failed request, so that the next goes to another peer. */
   readonly turn: number;
-  /** How often the fetch stalled. Each stall lengthens the timeout, because one part may take longer than it. */
+  /**
+   * How often the fetch has timed out without progress. Each time lengthens the timeout, because on a slow link a
+   * single part may need longer.
+   */
   readonly silences: number;
   /** The time of the last progress. */
   readonly heardUs: number;

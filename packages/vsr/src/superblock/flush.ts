@@ -7,8 +7,9 @@ import type { Replica } from '../replica.ts';
 // replica never returns to an earlier view.
 
 /**
- * The commit number to persist. In normal status the suffix dates from the start of the view, and the on-disk log may
- * end below the commit number. Only the checkpoint's op is then certain to be durable locally.
+ * The commit number to store in the superblock. It must not exceed the log that a restart will find. In normal status
+ * the stored suffix dates from the start of the view, and committed ops may not be written locally yet, so only the
+ * checkpoint's op is safe.
  */
 const commitClaimed = <S>(r: Replica<S>): number => (r.status === 'normal' ? r.checkpoint : r.commit);
 

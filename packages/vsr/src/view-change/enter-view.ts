@@ -16,8 +16,8 @@ import { stopAsking } from './request-start-view.ts';
 export function enterView<S>(r: Replica<S>, view: number): void {
   assert(view > r.view, 'a view is entered once');
   assert(r.status !== 'recovering-head', 'a replica unsure of its head takes no part in a view change');
-  // The suffix stays frozen across views and restarts until a log is installed, so that stale slots cannot change the
-  // head.
+  // Record the suffix only when leaving a view whose log was installed. It then stays unchanged across views and
+  // restarts until another log is installed, so that stale slots on disk cannot change the head.
   if (isSettled(r)) r.viewChange.suffix = suffixOf(r, r.commit);
   else r.mark('suffix-stays-frozen');
   leaveView(r);

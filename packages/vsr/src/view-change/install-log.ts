@@ -68,7 +68,8 @@ function replaceLog<S>(r: Replica<S>, suffix: readonly DurableSuffixEntry[], hea
     if (op <= r.commit)
       assert(idAt(r, op) === null || id === null || idAt(r, op) === id, () => `committed op ${op} changes`);
     if (id === null) {
-      // No replica reported the id. If the op was applied here, the local entry is certainly correct.
+      // No replica reported this op's id, so drop the local entry. Keep it if the op was applied here, because it is
+      // then certainly correct.
       if (op > r.applied) dropEntry(r, op);
     } else setEntry(r, op, id, header ?? (idAt(r, op) === id ? (r.wal.entries.get(op)?.header ?? null) : null));
   }

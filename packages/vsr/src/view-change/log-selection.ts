@@ -17,9 +17,9 @@ export type Selection =
   | {
       readonly type: 'chosen';
       readonly head: number;
-      /** K: highest op known committed; nothing at or below it was truncated. */
+      /** The highest op known to be committed. Nothing at or below it was truncated. */
       readonly commit: number;
-      /** Ops `max(1, min(head, max(K, head - P))) .. head`, ascending. */
+      /** The ops from `max(1, min(head, max(commit, head - pipelineMax)))` to `head`, ascending. */
       readonly suffix: readonly SelectedEntry[];
       /** Greatest timestamp of all do_view_changes; the next prepare is above it. */
       readonly timestamp: number;
@@ -28,7 +28,7 @@ export type Selection =
 export interface SelectionInput {
   /** The latest do_view_change of each replica, including the primary's. */
   readonly dvcs: readonly DoViewChangeMessage[];
-  /** The senders that started from an old copy. They may have acknowledged more than they report. */
+  /** The senders that started from an old copy of their disk. They may have acknowledged more than they report. */
   readonly oldCopies?: readonly number[];
   readonly replicaCount: number;
   readonly quorums: Quorums;
@@ -76,8 +76,8 @@ export function heldBy(d: DoViewChangeMessage, entry: SelectedEntry): boolean {
 export function select(input: SelectionInput): Selection {
   const { dvcs, replicaCount, quorums, pipelineMax, mark } = input;
   const intact = dvcs.filter((d) => !input.oldCopies?.includes(d.from));
-  // Old copies count towards the quorum only once every voter has reported, when waiting cannot bring a better log.
-  // This lets an operator roll all replicas back.
+  // Replicas that started from an old copy of their disk count towards the quorum only once every voter has reported,
+  // when waiting cannot bring a better log. This lets an operator roll all replicas back.
   const counted = dvcs.length === replicaCount ? dvcs : intact;
   if (counted.length < quorums.viewChange) return { type: 'wait', reason: 'quorum', alarm: false };
   const logView = Math.max(...dvcs.map((d) => d.logView));

@@ -55,7 +55,7 @@ export function doViewChange<S>(r: Replica<S>): DoViewChangeMessage {
   assert(r.logView < r.view, 'a replica reports its log only for a view that it has not installed');
   const suffix: SuffixMark[] = r.viewChange.suffix.map(({ op, id, header }) => {
     const slot = slotAt(r, op);
-    // If the id is blank, any prepare in the slot may be the one in question.
+    // If the op's id is unknown but its slot holds a prepare, that may be the log's prepare, so it must not be nacked.
     const uncertain = id === null && (slot.durable !== null || slot.writing !== null);
     const { present, nack } = markOf({ here: whereIs(r, op, id), faulty: isFaultyFor(slot, header) || uncertain });
     assert(!nack || id === null || slot.durable !== id, 'a durable prepare is never nacked');

@@ -56,8 +56,9 @@ const withoutConflicts = (dvcs: readonly DoViewChangeMessage[]): DoViewChangeMes
   );
 
 /**
- * Delays forfeiting after every voter has had a view and none had a state. The first to obtain one proceeds. Changing
- * views as fast as the disks allow would keep all of them from rebuilding.
+ * Makes a new primary without a usable state wait one timeout before it gives up its view. This applies once every
+ * voter has been primary and none had a state; the first to obtain one proceeds. Changing views as fast as the disks
+ * allow would keep all of them from rebuilding.
  */
 function waitForState<S>(r: Replica<S>): void {
   const { viewChangeMs } = r.timing;
@@ -70,15 +71,15 @@ function waitForState<S>(r: Replica<S>): void {
 const forfeitBehindMax = 1024;
 
 /**
- * Forfeit rule: this replica could not serve until a long repair ends, while the replica that reported `commit` can
- * serve at once. Never true for the longest reported log.
+ * Whether this new primary should give up its view because its log is far behind. It could not serve until a long
+ * repair ends, while the replica that reported `commit` can serve at once. Never true for the longest reported log.
  */
 const isFarBehind = <S>(r: Replica<S>, commit: number): boolean =>
   (r.viewChange.dvcs.get(r.self)?.head ?? 0) + forfeitBehindMax < commit;
 
 /**
- * Forfeit rule: an unapplied op is missing and lies below a peer's checkpoint, so it may be trimmed everywhere. That
- * peer is further ahead and can serve at once.
+ * Whether this new primary should give up its view because an unapplied op is missing and lies below a peer's
+ * checkpoint, so it may be trimmed everywhere. That peer is further ahead and can serve at once.
  */
 function isBehindLogs<S>(r: Replica<S>): boolean {
   if (!r.execution.stateLoaded) return false;
@@ -88,7 +89,8 @@ function isBehindLogs<S>(r: Replica<S>): boolean {
 }
 
 /**
- * Forfeit rule: the state has diverged or is being fetched. A sole voter that is fetching has no peer to forfeit to.
+ * Whether this new primary should give up its view because its state has diverged or is being fetched. A sole voter
+ * that is fetching keeps the view, because no peer could take over.
  */
 const lacksState = <S>(r: Replica<S>): boolean =>
   r.divergence.quarantine !== null || (!r.execution.stateLoaded && r.stateSync.syncing !== null && !isSoleVoter(r));

@@ -66,7 +66,8 @@ function extend<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
   }
   r.head = head;
   const low = m.suffix[0]?.op ?? head;
-  // Repair links the ops in the gap, from the top down.
+  // If the suffix leaves a gap above the old head, parent ids confirm the log only down to `low`. Repair fetches the
+  // gap's headers from the top down.
   if (low > oldHead + 1) r.wal.linkedLow = low;
   extendLinks(r);
   stopAsking(r);
@@ -94,8 +95,9 @@ function install<S>(r: Replica<S>, m: StartViewMessage, head: number): void {
 }
 
 /**
- * Narrows the fault marks after a start_view that answers this boot. This replica cannot have acknowledged ops that the
- * primary had not yet prepared, so damage must not block nacks for them. The marks still apply to earlier views.
+ * Allows nacks of this view's prepares in damaged slots above `head`, which the primary reported after this boot. It
+ * had not prepared those ops yet, so this replica cannot have acknowledged them. The slots may still have held prepares
+ * of earlier views, which must not be nacked.
  */
 function noteNeverPrepared<S>(r: Replica<S>, head: number): void {
   for (const [op, slot] of r.wal.slots) {

@@ -10,8 +10,8 @@ import { countVotes, voteToLeave } from './votes.ts';
 
 export function onStartViewChange<S>(r: Replica<S>, m: StartViewChangeMessage): void {
   if (m.view < r.view) {
-    // The sender missed this view. A silent primary sends no heartbeats, so without this answer both would wait
-    // forever.
+    // The sender missed this view, so the primary answers with start_view. A primary that has lost its quorum sends no
+    // heartbeats, so without this answer both would wait forever.
     if (isNormalPrimary(r)) r.mark('vote-in-an-older-view-answered');
     if (isNormalPrimary(r)) send(r, m.from, startViewMessage(r, ''));
     return;

@@ -17,7 +17,10 @@ export interface RunningAnswer<S> {
   readonly due: DueAnswer<S>;
   /** The `senderKey` of the query. */
   readonly caller: string;
-  /** Starts the same query without any progress. It must not hold `run`, whose memory a restart frees. */
+  /**
+   * Starts the query again from the beginning. The closure must not refer to `run`, because a restart is meant to free
+   * the memory of `run`.
+   */
   readonly start: () => Uint8Array | RunningQuery;
   run: RunningQuery;
   slices: number;
@@ -41,7 +44,9 @@ function restart<S>(answer: RunningAnswer<S>): void {
  * equal shares of the slices, however long they are, and so do the callers in a queue.
  */
 export class RunningAnswers<S> {
-  /** Each lane begins with its active queries, in round-robin order. */
+  /**
+   * The queries in one list per caller. The first `activePerCallerMax` of each list get slices, in round-robin order.
+   */
   private readonly queue = new FairQueue<RunningAnswer<S>[]>(() => []);
   private readonly byClient = new Map<ClientId, Map<number, RunningAnswer<S>>>();
   private readonly places = new Share(queryQueueMax);
@@ -63,7 +68,7 @@ export class RunningAnswers<S> {
     return this.queue.ready().flatMap(({ work }) => work);
   }
 
-  /** The queries that take turns. */
+  /** The queries that currently get slices: the first `activePerCallerMax` of each caller. */
   *active(): Generator<RunningAnswer<S>, undefined> {
     for (const { work } of this.queue.ready()) yield* work.slice(0, activePerCallerMax);
   }
