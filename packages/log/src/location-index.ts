@@ -76,7 +76,7 @@ export class LocationIndex {
     }
   }
 
-  /** The op must be in the index. */
+  /** The id of the prepare at `op`, which must be in the index. */
   id(op: number): Checksum {
     const chunk = this.chunkOf(op);
     const at = (op % opsPerChunk) * wordsPerOp;

@@ -46,16 +46,16 @@ export interface PackSpace {
    */
   readonly expect: (unstoredBytes: number) => void;
   readonly isReclaiming: () => boolean;
-  /** Starts a round of reclaiming although little has been written. */
+  /** Starts a round of reclaiming now, without waiting for the usual amount of new data to be written. */
   readonly reclaim: () => void;
 }
 
-/** The trimmed files that stay for a `LogHold`. */
+/** The log files that are trimmed but kept on disk until an archiver has copied them (see `LogHold`). */
 export interface HeldLog {
   readonly sizeBytes: () => number;
   /** Whether the superblock has recorded this file's trim. */
   readonly isTrimmed: (file: string) => boolean;
-  /** Deletes what the hold no longer covers. Call it when the hold may have changed. */
+  /** Deletes the trimmed files that the `LogHold` no longer asks to keep. Call it when the hold may have changed. */
   readonly release: () => void;
   /** Reads consecutive committed prepares, as far as their files still exist. A closed log has none. */
   readonly read: (wanted: TrimmedRead, done: (prepares: readonly Prepare[]) => void) => void;
@@ -152,7 +152,7 @@ export interface Log {
    */
   readonly repairPacks: (checkpoints: readonly CheckpointRef[], done: (found: readonly Found[]) => void) => void;
   readonly held: HeldLog;
-  /** Bytes of all files, except the held ones. */
+  /** The size of all files, except trimmed ones that are kept only for archivers. */
   readonly usedBytes: () => number;
   /**
    * Free space that the next checkpoint and compaction are expected to need. The log does not grow into it.
@@ -186,14 +186,17 @@ export interface OpenLogOptions extends MarkPort {
   readonly checkpoints: ReadonlyMap<string, number>;
   readonly packFiles: PackFiles;
   readonly hold?: LogHold | undefined;
-  /** Trimmed files that an earlier process held. */
+  /** Trimmed files that were kept for archivers before this start. */
   readonly heldFiles: readonly string[];
   /** Called with true when appends start to wait for free disk space, and with false when they resume. */
   readonly onFull?: (full: boolean) => void;
   readonly onFatal: (error: Error) => void;
 }
 
-/** Advice to the operator after a failed write or sync. Other replicas also hold what was acknowledged. */
+/**
+ * Advice to the operator after a failed write or sync. It may suggest replacing the replica, because other replicas
+ * also hold every acknowledged op.
+ */
 function afterFailure(code: DiskError['code']): string {
   const lost = 'If the directory is no longer readable, replace this replica with `kimberlite recover`.';
   switch (code) {
@@ -345,7 +348,7 @@ export class OpenLog implements Log {
       // removed.
       const isDamaged = !intact && index.holds(op, id);
       if (isDamaged) this.options.mark?.('read-found-damage');
-      // The next append of this prepare writes it again at the end of the log.
+      // Record the prepare as lost, so that its next append writes it again at the end of the log.
       if (isDamaged) this.options.lost.add(op, id, place);
       finish(intact ? prepare : null);
     });

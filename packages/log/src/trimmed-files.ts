@@ -11,8 +11,8 @@ export interface LogHold {
   /** Beyond this size, the oldest held files are deleted. */
   readonly bytesMax: number;
   /**
-   * The erasure for which the held files were last deleted. The log sets it, and the caller stores it. Every boot
-   * repeats the latest erasure, which would otherwise delete the files that have been held since.
+   * The op of the last erasure, which deleted all held files. The log sets it, and the caller persists it. Every boot
+   * repeats the latest erasure, and without this value would also delete the files that have been held since.
    */
   erasedOp: number;
 }
@@ -29,7 +29,7 @@ export interface TrimmedFilesOptions {
 
 interface HeldFile {
   readonly sequence: number;
-  /** The file is not needed to read any later op. */
+  /** An upper bound on the ops that this file is needed for. */
   lastOp: number;
 }
 

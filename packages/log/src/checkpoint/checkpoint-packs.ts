@@ -9,11 +9,14 @@ import type { SuperblockWrites } from '../write/superblock-writes.ts';
 import { checkpointGrowth } from './checkpoint-files.ts';
 import { CheckpointRoots, type CheckpointRootsOptions } from './checkpoint-roots.ts';
 
-/** A round of reclaiming reads every branch, so it waits until this share of the packs' size has been written. */
+/**
+ * A round of reclaiming starts only after this fraction of the packs' total size has been written since the last one.
+ * Rounds are costly, because each reads every segment that refers to other segments.
+ */
 const writtenShare = 1 / 16;
 /**
- * Checkpoints may write ahead of a round of reclaiming by `writtenShare` of the packs' size, and by at least this many
- * packs, so that a small state rarely waits.
+ * While a round of reclaiming runs, checkpoints may add `writtenShare` of the packs' total size before they must wait
+ * for it. They may always add this many packs, so that a small state rarely waits.
  */
 const leadPacksMin = 8;
 /**
@@ -22,7 +25,10 @@ const leadPacksMin = 8;
  * deletes would free nothing then.
  */
 const freeLogFiles = { eager: 64, tight: 32 } as const;
-/** With less free space than this, in log files, writes are about to wait, so pinned roots lose their segments. */
+/**
+ * Below this much free space, counted in log files, writes are about to stall. The segments of pinned roots
+ * (`Log.pinRoots`) are then no longer kept.
+ */
 const pinningLogFilesMin = 2;
 
 export interface CheckpointPacksOptions extends MarkPort, Omit<CheckpointRootsOptions, 'held'> {
@@ -47,11 +53,14 @@ export class CheckpointPacks {
   /** The value of `packs.addedBytes` when the checkpoint in progress began. */
   private beganAtBytes: number | null = null;
   /**
-   * Whether a checkpoint has been added since the start. Until then, segments without a root may belong to a transfer
-   * that a restart interrupted.
+   * Whether a checkpoint has been added since the start. Until then, unreferenced segments are not reclaimed, because
+   * they may belong to a transfer that a restart interrupted.
    */
   private hasAdvanced = false;
-  /** Whether a `tight` round has run since the roots last changed. */
+  /**
+   * Whether the most aggressive kind of reclaiming (`tight`) has run since the kept checkpoints last changed. Another
+   * round would then free nothing.
+   */
   private isExhausted = false;
   private isTooFullToPin = false;
 
@@ -87,8 +96,8 @@ export class CheckpointPacks {
   }
 
   /**
-   * Calls `start` once the next checkpoint would not outrun reclaiming. The replica slows its writes if that takes
-   * long.
+   * Calls `start` once reclaiming has progressed enough for the next checkpoint, so that checkpoints do not fill the
+   * disk faster than space is freed. The replica slows its writes if that takes long.
    */
   pace(start: () => void): void {
     const { files, reclaimer } = this.packs;
@@ -141,21 +150,21 @@ export class CheckpointPacks {
   }
 
   /**
-   * The pinned roots that belong to a known checkpoint. An unknown root may lack branches, which would stop all
-   * reclaiming.
+   * The pinned roots that belong to a known checkpoint. Other pins are ignored: their trees may be incomplete, and
+   * reclaiming stops if it cannot list every segment that a kept root needs.
    */
   private validPins(): readonly Checksum[] {
     if (this.isTooFullToPin || this.options.isLowOnSpace()) this.pinned = [];
     return this.pinned.filter((root) => this.roots.refsOf(root).length > 0);
   }
 
-  /** Call it when a trim has removed its files. */
+  /** Starts a round of reclaiming if one is due. Call it when a trim has removed its files. */
   trimmed(): void {
     this.isExhausted = false;
     if (this.hasAdvanced && this.packs.files.packs.size > 0) this.packs.jobs.run(this.reclaimIfDue(), () => {});
   }
 
-  /** Runs a round although little has been written. */
+  /** Starts a round of reclaiming without waiting for the usual amount of new data to be written. */
   reclaim(): void {
     this.dueAtBytes = 0;
     this.trimmed();

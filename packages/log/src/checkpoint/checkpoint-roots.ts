@@ -41,7 +41,7 @@ interface Source {
 
 /**
  * Whether a checkpoint file's root and branches could be read. The verdict expires when `completedWalks` changes,
- * because a later walk may have fetched the missing ones.
+ * because that means that a search for missing segments has finished, and may have fetched them.
  */
 interface Verdict {
   readonly isComplete: boolean;
@@ -57,7 +57,7 @@ export class CheckpointRoots {
   /**
    * The files that the last trim spared although the replica does not keep them, such as that of an abandoned transfer.
    * If such a checkpoint is incomplete, its root is ignored, because missing branches would stop all reclaiming. That
-   * is safe because the replica holds and walks the checkpoint before using it.
+   * is safe because the replica protects a checkpoint's root and fetches its missing segments before using it.
    */
   private readonly leftovers = new Map<Source['key'], Verdict | null>();
 
@@ -75,7 +75,7 @@ export class CheckpointRoots {
     }
   }
 
-  /** The kept checkpoints' roots come first, newest first. */
+  /** Finds every root whose segments must stay on disk. The kept checkpoints' roots come first, newest first. */
   *current(): Job<Roots> {
     const tried = new Set<Source['key']>();
     for (;;) {

@@ -26,7 +26,10 @@ const partsPerSync = 4;
 const bytesPerLoggedByte = 8;
 /** Maximum parts encoded at once. Bounds the buffer, and how long encoding blocks the event loop. */
 const partsPerAppendMax = 32;
-/** Empty pieces drawn before yielding to the event loop. Each stands for about a millisecond of work without output. */
+/**
+ * How many empty pieces the writer takes from the encoder before it yields to the event loop. The encoder emits one
+ * after each millisecond or so of work without output.
+ */
 const emptyPiecesMax = 8;
 
 export interface CheckpointWriterOptions extends MarkPort {
@@ -43,7 +46,7 @@ class PartCutter {
   part: Uint8Array;
   private rest: Uint8Array = new Uint8Array(0);
   private ended = false;
-  /** Bytes in `part` that were drawn before a pause. */
+  /** The bytes already copied into `part` when `next` last returned null to yield to the event loop. */
   private length = 0;
 
   constructor(content: Iterator<Uint8Array>, part: Uint8Array) {
@@ -107,8 +110,8 @@ export class CheckpointWriter {
   /** Bytes appended to the log since parts were last encoded. */
   private loggedBytes = 0;
   /**
-   * The last checkpoint's buffer, for the next. Small allocations would split its space if it were freed, so every
-   * checkpoint would enlarge the process by a new one.
+   * The previous checkpoint's buffer, which the next one reuses. If it were freed, small allocations would fragment its
+   * memory, and every checkpoint would enlarge the process by another buffer.
    */
   private buffer: Uint8Array = new Uint8Array(0);
   private stopped = false;
@@ -259,8 +262,8 @@ export class CheckpointWriter {
   }
 
   /**
-   * Removes a file that ran out of space. Nothing relies on it before its name is durable, so only this checkpoint is
-   * lost.
+   * Removes a checkpoint file whose write ran out of space. Nothing relies on the file until its final name is durable,
+   * so the failure loses only this checkpoint.
    */
   private discard(file: string, done: (ref: CheckpointRef | null) => void): void {
     this.options.mark?.('checkpoint-no-space');

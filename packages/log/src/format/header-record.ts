@@ -58,12 +58,15 @@ export function encodeHeaderRecordInto(
   new FixedWriter(target, at).u32(identity.crc32(target.subarray(at + 4, at + headerRecordBytes)));
 }
 
-/** Whether this is a corrupted empty slot. A damaged record, which holds two hashes, has more non-zero bytes. */
+/**
+ * Whether the bytes look like an empty slot with a few corrupted bytes. A record contains two hashes, so even a damaged
+ * one has far more non-zero bytes.
+ */
 export const isNearlyZero = (bytes: Uint8Array): boolean => bytes.filter((byte) => byte !== 0).length <= 4;
 
 /**
  * Decodes the slot of `op`. Zeros mean no record. Slots are never reused, so an intact record of another op is a
- * misdirected write. It counts as `bad`, which claims less than `none` would.
+ * misdirected write. It counts as `bad`, because `none` would assert that the op was never written.
  */
 export function decodeHeaderRecord(bytes: Uint8Array, op: number, identity: LogIdentity): HeaderRecord {
   if (isZero(bytes)) return none;

@@ -98,7 +98,8 @@ export const superblockFile = 'superblock';
 const unfinishedPrefix = 'unfinished-';
 
 /**
- * The latest name of each kind. Every append needs both, and a disk looks up a string that it has seen before faster.
+ * Caches the latest file name of each kind. Every append needs both names, and looking up an open file is faster with
+ * the same string object than with a newly built one.
  */
 const latestNames = { segment: { sequence: -1, name: '' }, headers: { sequence: -1, name: '' } };
 

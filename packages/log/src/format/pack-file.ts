@@ -15,7 +15,10 @@ export const packEntryBytes = 20;
 export const packTrailerBytes = 28;
 export const packRecordBytesMax: number = packFrameBytes + segmentBytesMax;
 
-/** An entry's number and its pack's id share 32 bits in the segment table. */
+/**
+ * The bits for an entry's index within its pack. The segment table stores that index and the pack's id together in 32
+ * bits.
+ */
 export const packEntryBits = 14;
 export const packEntriesMax: number = 2 ** packEntryBits;
 /** A pack takes no record once it has this size. It bounds the free space that compaction needs. */

@@ -21,8 +21,8 @@ import { diskFailure, type LogError } from '../log-error.ts';
 //   zeros; the
 // payload; zeros. Version 1 ends after the header slots, and means that nothing was trimmed.
 //
-// Releases up to 0.3.0 ignore the erased op, and stop at the protocol version in the payload. They would report another
-// format version as damage, and tell the operator to replace the replica.
+// Releases up to 0.3.0 ignore the erased op, and stop at the protocol version in the payload. The field was added
+// without a new format version, because they would report one as damage, and tell the operator to replace the replica.
 const magic = 0x4253_4d4b;
 const version = 2;
 const versionWithoutTrim = 1;
@@ -48,7 +48,8 @@ export interface Superblock {
   /** The start of the log. Files before it are leftovers. */
   readonly trim: Trim;
   /**
-   * Present from before the first pack gets its name. No pack has a segment that only states before `erasedOp` needed.
+   * Present if the log uses pack files. It is written before the first pack gets its final name. `erasedOp` records the
+   * last erasure: no pack has a segment that only states before that op needed.
    */
   readonly packs?: { readonly erasedOp: number };
   readonly payload: Uint8Array;

@@ -39,7 +39,8 @@ export function scrubCheckpoint(
     const hasWrongSize = size.ok && size.value !== checkpointFileBytes(ref.contentBytes);
     // Record the wrong size, so that the receiver fetches a new file instead of writing into this one.
     if (hasWrongSize && entry !== null && entry.sizeBytes !== size.value) checkpoints.set(file, size.value);
-    // Damage to the file as a whole is reported once a pass.
+    // Report a missing file or a wrong size only when the manifest is checked, so that it is reported once per pass
+    // instead of once per part.
     if (entry === null || hasWrongSize) return done(0, isManifest ? [damaged] : []);
     if (isManifest) checkpoints.readManifest(ref, checked);
     else checkpoints.readPart(ref, part, checked);

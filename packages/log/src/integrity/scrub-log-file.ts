@@ -9,7 +9,10 @@ import { readTolerant } from '../tolerant-read.ts';
 export const windowBytes: number = recordBytesMax;
 assert(windowBytes % blockBytes === 0, 'a scrub window is block-aligned');
 
-/** Checks a window of the written part of a log file. `checkedBytes` ends before a record that leaves the window. */
+/**
+ * Checks a window of the written part of a log file. If the last record extends beyond the window, `checkedBytes` ends
+ * before that record.
+ */
 export function scrubRecords(
   scrub: Scrub,
   logFile: number,
@@ -73,8 +76,8 @@ function noteLost({ index, lost }: Scrub, logFile: number, range: Range, intact:
 
 /**
  * Repairs damaged padding by appending its prepare again, which leaves the old record unused. Rewriting the padding is
- * unsafe: it shares a block with the prepare, so a torn write could destroy an acknowledged op. A disk that is short of
- * space keeps that space for new ops instead.
+ * unsafe: it shares a block with the prepare, so a torn write could destroy an acknowledged op. If the disk is short of
+ * space, the repair is skipped, to leave the space for new ops.
  */
 function relocate({ index, commit, files }: Scrub, prepare: Prepare, place: Location): boolean {
   const { op, id } = prepare.header;

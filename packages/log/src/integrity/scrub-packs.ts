@@ -26,7 +26,10 @@ export class PackScrub {
   private readonly packs: Packs;
   private readonly roots: CheckpointRoots;
   private readonly goal: () => Goal;
-  /** The packs that this pass has yet to finish. Later ones wait for the next, or a pass might never end. */
+  /**
+   * The sequence numbers of the packs that this scrub pass has yet to finish. Packs written meanwhile wait for the next
+   * pass, or a pass might never end.
+   */
   private left: number[] | null = null;
   private entry = 0;
   /** Damaged packs for which a repair has been attempted. */

@@ -9,11 +9,14 @@ export interface ScrubPosition {
   /** The op of a checkpoint, or the sequence of a pack or a log file. */
   readonly file: number;
   /**
-   * The part of a checkpoint or the entry of a pack. A log file is read from its start, which is known to begin a
-   * record.
+   * The index of the next part of a checkpoint, or entry of a pack. It is unused for a log file, which is read again
+   * from its start, the only offset that is known to begin a record.
    */
   readonly piece: number;
-  /** The last pack of this pass. Later ones wait for the next, or a pass might never end. */
+  /**
+   * The sequence number of the last pack that this pass checks. Newer packs wait for the next pass, or a pass might
+   * never end.
+   */
   readonly lastPack: number;
 }
 

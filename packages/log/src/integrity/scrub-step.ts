@@ -22,7 +22,7 @@ export type Found =
   | { readonly kind: 'header-record'; readonly file: string; readonly op: number; readonly mended: true }
   /** Bytes that should have been zero. */
   | { readonly kind: 'padding' | 'stray-bytes'; readonly file: string; readonly offset: number; readonly mended: true }
-  /** The prepare is unavailable until it is appended again. */
+  /** A damaged prepare. It cannot be read until the replica appends it again. */
   | {
       readonly kind: 'prepare';
       readonly file: string;
@@ -31,7 +31,10 @@ export type Found =
       readonly id: Checksum;
       readonly mended: false;
     }
-  /** No pack has an intact copy. A step lists only some such segments; a walk of `root` finds them all. */
+  /**
+   * A segment of which no pack has an intact copy. A scrub step lists only some such segments;
+   * `SegmentReader.walk(root)` finds them all.
+   */
   | {
       readonly kind: 'segment';
       readonly name: Checksum;

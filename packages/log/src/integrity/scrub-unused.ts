@@ -21,7 +21,8 @@ export const blocksOf = ({ offset, lengthBytes }: Range): number[] =>
   Array.from({ length: lengthBytes / blockBytes }, (_, i) => offset + i * blockBytes);
 
 /**
- * Zeroes those of the blocks, given by offset, that hold neither a prepare of the log nor the remains of a lost one.
+ * Zeroes the blocks at the given offsets, except those that hold a prepare of the log or a damaged prepare that awaits
+ * repair.
  */
 export function clearBlocks(scrub: Scrub, logFile: number, blocks: readonly number[], done: Repaired): void {
   if (blocks.length === 0) return done([]);
@@ -34,15 +35,18 @@ function unusedBlocks(scrub: Scrub, logFile: number, blocks: readonly number[]):
   if (superblock.trim.op < index.lowest || logFile < superblock.trim.segment) return [];
   const unused = new Set(blocks);
   for (const place of [...lost.remains(), ...[...index.inLogFile(logFile)].map((held) => held.place)]) {
-    // If a lost prepare's place is unknown, any damaged block may hold it. Clearing that block would let a restart
-    // trust an older prepare of the op.
+    // Clear nothing if a damaged prepare's location is unknown, because any damaged block may hold it. Without that
+    // evidence, a restart could trust an older prepare of the same op.
     if (place === null) return [];
     if (place.segment === logFile) for (const block of blocksOf(rangeOf(place))) unused.delete(block);
   }
   return [...unused].sort((a, b) => a - b);
 }
 
-/** Zeroes those of the blocks, ascending, that are after the end of the log. Opening leaves no remains there. */
+/**
+ * Zeroes the blocks at the given ascending offsets if they are still after the end of the log. No damaged prepare that
+ * awaits repair can lie there, because opening the log puts its end after them.
+ */
 export function clearFreeBlocks(scrub: Scrub, logFile: number, blocks: readonly number[], done: Repaired): void {
   const isFree = (offset: number): boolean => {
     const end = scrub.commit.durableEnd;
@@ -51,7 +55,7 @@ export function clearFreeBlocks(scrub: Scrub, logFile: number, blocks: readonly 
   clear(scrub, fileName('segment', logFile), blockBytes, () => blocks.filter(isFree), done);
 }
 
-/** Zeroes the header slots of those of the ops, ascending, that have no prepare. */
+/** Zeroes the header slot of each op in `ops` that has no prepare. `ops` must be ascending. */
 export function clearSlots(scrub: Scrub, file: string, ops: readonly number[], done: Repaired): void {
   const { index, lost, geometry } = scrub;
   let unused: readonly number[] = [];

@@ -41,7 +41,10 @@ export interface Tail {
   readonly damagedGaps: readonly (Extent & { readonly nextOp: number })[];
 }
 
-/** `found` is in log order. `durableEnd` is the last prepare that is known to have been durable. */
+/**
+ * Classifies the gaps between the prepares after `durableEnd` as torn writes or damage. `found` is in log order.
+ * `durableEnd` is the last prepare that is known to have been durable.
+ */
 export function inspectTail(
   { disk, identity }: { readonly disk: Disk; readonly identity: LogIdentity },
   found: readonly FoundPrepare[],

@@ -31,7 +31,7 @@ export interface StrayOptions {
   readonly identity: LogIdentity;
   readonly geometry: Geometry;
   readonly found: SlotScan;
-  /** The last place that a header record names. */
+  /** The location of the last prepare that has a header record. The log is durable up to there. */
   readonly end: Location;
   /** The last intact prepare that the scan found. Beside a running node it may lie after `end`. */
   readonly lastIntact: Location;
@@ -97,8 +97,8 @@ function isWithinReach({ found, geometry, end, lastIntact, running }: StrayOptio
 }
 
 /**
- * A torn write leaves whole sectors. A single bit among zeros, or an unreadable block, is a fault of the drive instead:
- * harmless here, but a warning of damage elsewhere.
+ * Whether a stray block after the end of the log shows a fault of the drive: it is unreadable, or has a single bit set.
+ * A torn write would leave whole sectors instead. Such a fault is harmless here, but warns of damage elsewhere.
  */
 function isCorruption(
   { disk }: StrayOptions,

@@ -391,7 +391,8 @@ function verifyRecord(v: Verification, prepare: Prepare, place: Location, paddin
   if (record.state === 'header' && record.place.segment === place.segment && record.place.offset === place.offset) {
     if (op >= v.found.lowest && record.header.id === prepare.header.id) v.confirmed.add(op);
   } else if (op >= v.found.lowest && record.state === 'none' && !isNear(place, end, v.owner.geometry)) {
-    // Near the end, a crash may have lost some header records of a group. The next start writes them.
+    // Report a missing header record only far from the end of the log. Near the end, a crash may have lost some of the
+    // last group's header records, and the next start writes them.
     const message = `op ${op} is intact, but its header record is missing`;
     report(v, { file, offset: place.offset, op, kind: 'header-missing', message });
   }
@@ -424,7 +425,7 @@ function checkBodies(v: Verification): void {
     const record = v.found.header(op);
     if (record.state !== 'header' || v.confirmed.has(op) || named.has(op)) continue;
     const { segment: logFile, offset } = record.place;
-    // The running node has created this log file since the directory was listed.
+    // Skip the op if the running node has created its log file since the directory was listed.
     if (v.options.running && !logFiles.has(logFile)) continue;
     const file = fileName('segment', logFile);
     report(v, { file, offset, op, kind: 'prepare', message: `op ${op} is not at the location in its header record` });

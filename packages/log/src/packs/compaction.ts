@@ -33,15 +33,16 @@ export interface CompactionOptions extends MarkPort {
 }
 
 /**
- * One round of reclaiming, which runs beside all writers. Its safety rests on one rule: a pack leaves the table only at
- * a moment when every current root is marked, and each marked segment in it has enough durable copies elsewhere.
+ * One round of reclaiming, which runs beside all writers. It marks the segments that the roots need, copies them out of
+ * some packs, and removes those packs. For safety, a pack is removed only at a moment when every current root has been
+ * marked, and each marked segment in the pack has enough durable copies elsewhere.
  */
 export class Compaction {
   readonly marking: Marking;
   private readonly options: CompactionOptions;
   /** Receives the size of each pack that has been removed or duplicated. */
   private readonly onProgress: (bytes: number) => void;
-  /** A root that is being fetched, and is marked only as far as it has arrived. */
+  /** A root whose segments are still being fetched from peers. Only those that had arrived are marked as needed. */
   private partial: { readonly root: Checksum; readonly completedWalks: number } | null = null;
 
   constructor(options: CompactionOptions, onProgress: (bytes: number) => void) {
@@ -56,7 +57,8 @@ export class Compaction {
     const { files, packBytes } = this.options;
     yield* pause(files.disk);
     const free = goal === 'tight' ? yield* attempt<number>((done) => files.disk.free(done)) : null;
-    // Without complete marks every segment counts as needed, so small packs can be merged even during a state sync.
+    // To merge packs, skip the search for needed segments and treat all as needed. Small packs can then be merged even
+    // during a state sync, when the search could not finish.
     if (goal === 'merge') marking.isComplete = false;
     else if (goal === 'tight') yield* this.markDespiteFetch();
     else yield* this.markRoots();
@@ -85,7 +87,10 @@ export class Compaction {
     return marking.isComplete && !chosen.some((pack) => files.includes(pack));
   }
 
-  /** Tolerates the missing branches of a fetched root. Otherwise abandoned transfers could fill the disk for good. */
+  /**
+   * Marks the needed segments, and accepts that the root being fetched from peers is still incomplete. An incomplete
+   * root normally stops all reclaiming, so the segments of abandoned transfers could fill the disk for good.
+   */
   private *markDespiteFetch(): Job {
     const { marking } = this;
     const { fetching: root, completedWalks } = this.options.files;
@@ -98,7 +103,10 @@ export class Compaction {
     marking.isComplete = true;
   }
 
-  /** Whether the partly marked root may be in use by now. */
+  /**
+   * Whether the fetch of this root may have finished since its segments were marked. The replica may then need segments
+   * that the marking missed.
+   */
   private hasFetchEnded({ root, completedWalks }: NonNullable<Compaction['partial']>): boolean {
     return root !== this.options.files.fetching || completedWalks !== this.options.files.completedWalks;
   }
@@ -110,8 +118,8 @@ export class Compaction {
       const { names, isComplete } = yield* this.options.roots();
       if (!isComplete) marking.isComplete = false;
       const added = names.filter((root) => root !== except && !marking.hasRoot(root));
-      // Partial marks are unsafe once the fetched root may be in use, or once a new root may share a branch that was
-      // only partly followed.
+      // Treat every segment as needed if the root that was marked while incomplete may be in use by now, or if a new
+      // root has appeared. A new root may share a branch with it, whose segments were only partly marked.
       if (partial !== null && (added.length > 0 || this.hasFetchEnded(partial))) marking.isComplete = false;
       if (added.length === 0) return;
       for (const root of added) yield* marking.addRoot(root);
@@ -169,7 +177,7 @@ export class Compaction {
     this.onProgress(pack.sizeBytes);
   }
 
-  /** False if the disk is full. */
+  /** Copies the needed segments of `packs` into new packs. Returns false if the disk is full. */
   private *copy(packs: readonly Pack[], leaving: ReadonlySet<Pack>): Job<boolean> {
     return (yield* this.options.writer.write(this.addCopies(packs, leaving), () => {})) !== null;
   }

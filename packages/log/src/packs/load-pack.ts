@@ -41,7 +41,7 @@ export function* loadPack(options: PackOptions, sequence: number): Job<Pack | nu
   }
 }
 
-/** Null if it is damaged or unreadable. */
+/** Reads the index at the end of a pack file. Returns null if it is damaged or unreadable. */
 export function* readIndex({ disk, hasher }: PackOptions, file: string, sizeBytes: number): Job<Uint8Array | null> {
   if (sizeBytes < packTrailerBytes) return null;
   const readEnd = (lengthBytes: number) =>

@@ -5,19 +5,19 @@ import { isIntact, type Pack, type Place } from './pack.ts';
 import type { PackFiles } from './pack-files.ts';
 import { branchesAtOnceMax } from './walk.ts';
 
-/** Missing segments that are listed. A walk of their root finds the rest. */
+/** The most missing segments that one marking records. `SegmentReader.walk` on their root finds the rest. */
 const missingMax = 256;
 
 /** The segment is needed. */
 const live = 1;
-/** This copy is one of those to keep. */
+/** This copy of a needed segment is kept. Copies beyond the required number do not get this flag. */
 const counted = 2;
 /** The branch's links have been followed. */
 const followed = 4;
 
 interface PackMarks {
   readonly flags: Uint8Array;
-  /** The size that the pack would have with only its counted entries. */
+  /** The size that the pack would have with only the copies that are kept (flagged `counted`). */
   liveBytes: number;
 }
 
@@ -93,7 +93,7 @@ export class Marking {
     return intact > 0;
   }
 
-  /** Reads the segment once more, because the error may have been transient. */
+  /** Records a segment as missing, unless one more read succeeds. The earlier error may have been transient. */
   private *noteMissing(name: Checksum, root: Checksum): Job {
     if (this.missing.size >= missingMax || this.missing.has(name)) return;
     yield* this.files.readAll([name]);

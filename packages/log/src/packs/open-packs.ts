@@ -45,7 +45,8 @@ function* loadStore(options: PackStoreOptions): Job<PackStore> {
       yield* pause(disk);
       return { names: packs.held, isComplete: true };
     },
-    // Only merge packs. Any other goal drops segments, which is safe only if the caller is known to hold its roots.
+    // Start only rounds that merge small packs. Any other round drops unreferenced segments, and the caller may not yet
+    // have declared the roots that it needs.
     onNeed: (goal) => goal === 'merge' && packs.reclaimer.request(goal),
     onFailure: ({ code, file, message }) => onFatal(new Error(`The disk failed (${code}, ${file}): ${message}`)),
   });

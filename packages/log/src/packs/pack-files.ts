@@ -10,8 +10,8 @@ import { gapName, isIntact, type Pack, type Place } from './pack.ts';
 import { SegmentTable } from './segment-table.ts';
 
 /**
- * How often the packs may be listed. The listing is repeated only if a running node removed a pack before its index was
- * read.
+ * The most times that one `refresh` lists the directory. It lists again only if a running node removed a pack before
+ * its index was read.
  */
 const listingsMax = 16;
 /** Loading packs yields to the event loop once it has indexed this many segment names. */
@@ -30,17 +30,20 @@ export type PackRole = 'owner' | 'reader' | 'checker';
 export class PackFiles implements PackOptions {
   readonly disk: Disk;
   readonly hasher: PackOptions['hasher'];
-  /** By sequence. */
+  /** The packs, by sequence number. */
   readonly packs = new Map<number, Pack>();
   sizeBytes = 0;
   /** The size of the packs that are being written. */
   unfinishedBytes = 0;
   lastSequence = 0;
-  /** See `SegmentStore.hold`. A completed walk clears it. */
+  /**
+   * The root whose segments are being fetched from peers (see `SegmentStore.hold`). It is cleared once a walk finds
+   * that root complete.
+   */
   fetching: Checksum | undefined;
   /**
-   * Counts the packs removed while a fetched root was only partly marked. Each may have had segments that a walk has
-   * passed.
+   * Counts the packs that were removed while the root being fetched was incomplete, so that its needs were not fully
+   * known. Such a pack may have held segments that a search for missing ones has already seen as present.
    */
   blindRemovals = 0;
   /** Counts the walks that have found their root complete. */
@@ -146,8 +149,8 @@ export class PackFiles implements PackOptions {
   }
 
   /**
-   * Reads the first intact copy of a segment, synchronously. V8 may terminate the caller at any point, so each change
-   * of state here is a single step.
+   * Reads the first intact copy of a segment, synchronously. The caller may be a function handler that V8 terminates at
+   * any point, so every statement here must leave the state consistent.
    */
   readNow(name: Checksum): Uint8Array | null {
     for (const place of this.find(name)) {

@@ -36,15 +36,15 @@ interface Draft {
 }
 
 /**
- * Writes segments into new packs, for one job at a time. A pack gets its name once it is synced, and enters the table
- * once that name is durable, so a stored segment is always durable.
+ * Writes segments into new packs, for one job at a time. A pack file gets its final name once it is synced, and lookups
+ * find its segments only once that name is durable, so a stored segment is always durable.
  */
 export class PackWriter {
   private readonly options: PackWriterOptions;
   /** The unfinished packs, one for each copy of a segment. The first has every segment that the second has. */
   private drafts: Draft[] = [];
   private readonly names = new Set<Checksum>();
-  /** Kept for the next drafts, because freeing large buffers fragments the process's memory. */
+  /** Write buffers that the next packs reuse, because freeing large buffers fragments the process's memory. */
   private buffers: Uint8Array[] = [];
   private unsyncedBytes = 0;
 

@@ -2,7 +2,10 @@ import { type Checksum, FixedReader } from '@kimberlite/base';
 import { packFile } from '../format/layout.ts';
 import { nameBytes, packEntryBytes, packTrailerBytes } from '../format/pack-file.ts';
 
-/** In a rebuilt index, names the bytes between two intact records. */
+/**
+ * A placeholder name. In an index that was rebuilt by scanning, it stands for the damaged bytes between two intact
+ * records.
+ */
 export const gapName = '0'.repeat(2 * nameBytes) as Checksum;
 
 /** A durable pack file. Its index stays in memory as it is on disk. */

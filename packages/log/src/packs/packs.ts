@@ -28,8 +28,8 @@ const sliceBytesMax = 4_194_304;
  */
 const bytesPerLoggedByte = 8;
 /**
- * The bytes of a slice that are charged for a millisecond of work without output, and the least that is charged for a
- * segment.
+ * Work between two yields to the event loop is measured in bytes. A millisecond of encoding without output counts as
+ * `emptyStepBytes`, and a segment counts as at least `stepBytesMin`.
  */
 const emptyStepBytes = 262_144;
 const stepBytesMin = 2048;
@@ -111,7 +111,10 @@ export class Packs {
     this.dueBytes += bytes * bytesPerLoggedByte;
   }
 
-  /** See `PackStore.write`. The caller protects the segments until a root leads to them. */
+  /**
+   * Stores the segments that `steps` yields (see `PackStore.write`). The caller must protect them from reclaiming
+   * (`Reclaimer.protect`) until a kept root refers to them.
+   */
   *write<T>(steps: SegmentSteps<T>): Job<{ readonly value: T } | null> {
     assert(!this.isWriting, 'one state is written at a time');
     this.isWriting = true;

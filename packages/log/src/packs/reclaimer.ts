@@ -74,7 +74,10 @@ export class Reclaimer {
     this.leadBytes += bytes;
   }
 
-  /** Calls `start` once writers lead the running round by at most `leadBytesMax`, or that round ends. */
+  /**
+   * Calls `start` once writers have added at most `leadBytesMax` more than the running round's progress allows, or once
+   * that round ends.
+   */
   pace(leadBytesMax: number, start: () => void): void {
     assert(this.paced === null, 'one writer waits at a time');
     this.paced = { leadBytesMax, start };
@@ -105,7 +108,7 @@ export class Reclaimer {
     });
     const end = (result: Reclaimed): void => {
       this.round = null;
-      // The writer goes first, or a series of rounds could keep it waiting.
+      // Resume the waiting checkpoint writer before the next round starts, or a series of rounds could keep it waiting.
       this.resumePaced();
       for (const done of waiting) done(result);
       this.pump();

@@ -14,8 +14,8 @@ export interface SegmentReader {
   /** Whether a durable copy exists that is not known to be damaged. */
   readonly has: (name: Checksum) => boolean;
   /**
-   * Null if it is missing or damaged. The bytes are valid until the next call. V8 may terminate the caller at any
-   * point.
+   * Reads a segment synchronously. Returns null if it is missing or damaged. The bytes are valid until the next call.
+   * It is safe for V8 to terminate the caller in the middle of this call.
    */
   readonly readNow: (name: Checksum) => Uint8Array | null;
   /** The bytes belong to the caller. Beside a running node, this also finds a segment that has moved to a new pack. */
@@ -31,14 +31,17 @@ export interface SegmentStore extends SegmentReader {
    */
   readonly store: (segments: readonly Segment[], done: (stored: boolean) => void) => void;
   /**
-   * Keeps these roots' segments besides those of checkpoint files. It replaces the previous list. `fetching` is one of
-   * them that nothing uses until a walk has found it complete, so its missing branches do not prevent reclaiming on a
-   * full disk.
+   * Keeps these roots' segments besides those of checkpoint files. It replaces the previous list. `fetching` names the
+   * one root, if any, that is still being fetched. An incomplete root normally stops reclaiming. This one does not on a
+   * full disk, because nothing uses it until a walk has found it complete.
    */
   readonly hold: (roots: readonly Checksum[], fetching?: Checksum) => void;
-  /** Sets how many packs hold each segment, initially 1. Existing segments follow in the background. */
+  /**
+   * Sets how many copies of each segment are stored, in different packs. It is initially 1. Existing segments are
+   * adjusted in the background.
+   */
   readonly setCopies: (copies: 1 | 2) => void;
-  /** The memory that holds the places of all segments. */
+  /** The bytes of memory used by the table that locates every segment. */
   readonly tableBytes: () => number;
 }
 

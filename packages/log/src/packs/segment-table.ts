@@ -2,7 +2,10 @@ import { assert, type Checksum, FixedWriter } from '@kimberlite/base';
 import { nameBytes, packEntriesMax, packEntryBits, packEntryBytes } from '../format/pack-file.ts';
 import type { Pack, Place } from './pack.ts';
 
-/** Each shard grows by itself, so that growth rehashes about 100,000 names at 1 TiB instead of all. */
+/**
+ * The number of shards of the table. Each grows separately, so with 1 TiB of segments a growth step rehashes about
+ * 100,000 names instead of all of them.
+ */
 const shardCount = 1024;
 const loadMax = 0.8;
 /** The ratio between successive sizes of a shard. */
@@ -116,7 +119,7 @@ export class SegmentTable {
     slots[at] = slot;
   }
 
-  /** Moves later slots into the hole, so that no search ends there too early. */
+  /** Removes a slot, and moves later slots into the hole so that linear probing does not stop there too early. */
   private delete(slots: Int32Array, slot: number): void {
     const { length } = slots;
     let hole = homeOf(this.word(slot, 1), slots);

@@ -6,13 +6,15 @@ import type { SegmentReader } from './segment-store.ts';
 /** Branches read at once. Looking up their few thousand links takes a few milliseconds. */
 export const branchesAtOnceMax = 16;
 
-/** Goes depth first, so it holds the links of only a few branches per level. */
+/**
+ * Finds the missing segments under a root. It goes depth first, so it holds the links of only a few branches per level.
+ */
 class Walk {
   private readonly files: PackFiles;
   private readonly root: Checksum;
   /**
-   * The value of `files.blindRemovals` when the walk last started from the root. If it changes, the walk must be
-   * repeated.
+   * The value of `files.blindRemovals` when the walk last started from the root. If it changes, reclaiming may have
+   * removed segments that the walk has already seen, so the walk must be repeated.
    */
   private blindRemovals: number;
   private readonly branches: Checksum[];
@@ -55,7 +57,10 @@ class Walk {
     return [...missing.keys()];
   }
 
-  /** Stacks the links so that they come off in order, as packs hold them. Returns the missing branches. */
+  /**
+   * Reads the named branches and pushes their children in reverse, so that they are popped in the order in which packs
+   * store them. Returns the branches that are missing.
+   */
   private *expand(names: readonly Checksum[]): Job<Checksum[]> {
     const all = yield* this.files.readAll(names);
     for (const bytes of all) {

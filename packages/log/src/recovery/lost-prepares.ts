@@ -4,8 +4,9 @@ import type { LocationIndex } from '../location-index.ts';
 import type { Found } from '../integrity/scrub-step.ts';
 
 /**
- * Ops that the log held, or may have held, and cannot read. Their remains tell the next start that the op may have been
- * acknowledged, so the scrub leaves them alone until the op is appended again, trimmed, or declared unused.
+ * Ops that the log held, or may have held, and cannot read. Their damaged bytes, called remains, tell the next start
+ * that the op may have been acknowledged, so the scrub leaves them alone until the op is appended again, trimmed, or
+ * declared unused.
  */
 export class LostPrepares {
   private readonly index: LocationIndex;
@@ -37,14 +38,20 @@ export class LostPrepares {
     this.places.delete(op);
   }
 
-  /** What is still lost and was not reported yet. An op that is being written waits for the outcome. */
+  /**
+   * Returns the lost prepares that have not been reported yet, and marks them as reported. An op that is being written
+   * is left for a later call, because that write may repair it.
+   */
   takeUnreported(isPending: (op: number) => boolean): readonly Found[] {
     const due = [...this.unreported.values()].filter(({ op }) => !isPending(op));
     for (const { op } of due) this.unreported.delete(op);
     return due.filter(({ op }) => this.has(op));
   }
 
-  /** The old place of one prepare that is not lost any more. */
+  /**
+   * Forgets one prepare that is no longer lost, and returns the location of its damaged record so that the scrub can
+   * zero it. Returns null if there is none.
+   */
   takeReplaced(): Location | null {
     for (const [op, place] of this.places) {
       if (this.has(op)) continue;
@@ -54,7 +61,7 @@ export class LostPrepares {
     return null;
   }
 
-  /** The places of what is still lost from `op` on. */
+  /** The locations of the prepares from `op` on that are still lost. An unknown location is null. */
   remains(op = 0): readonly (Location | null)[] {
     return [...this.places].filter(([at]) => at >= op && this.has(at)).map(([, place]) => place);
   }

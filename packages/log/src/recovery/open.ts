@@ -39,7 +39,10 @@ import { readTolerant } from '../tolerant-read.ts';
 
 export interface OpenOptions extends LogIdentity, MarkPort {
   readonly disk: Disk;
-  /** Without it, trimmed files are deleted at once, also those that an earlier process held. */
+  /**
+   * Keeps trimmed files on disk for archivers. If absent, trimmed files are deleted at once, including any that were
+   * kept before this start.
+   */
   readonly hold?: LogHold | undefined;
   /** Called at most once; nothing completes afterwards. */
   readonly onFatal: (error: Error) => void;
@@ -64,7 +67,7 @@ interface Opening {
   readonly files: readonly string[];
   /** Files before the start of the log, left by an interrupted trim or a hold that has ended. */
   readonly trimmed: readonly string[];
-  /** Files before the start of the log that stay for the hold. */
+  /** Files before the start of the log that are kept for archivers (`OpenOptions.hold`). */
   readonly held: readonly string[];
   readonly superblock: Superblock;
   readonly found: SlotScan;
@@ -333,7 +336,7 @@ function scanLogFiles(opening: Opening, done: Done<LogError>): void {
   });
 }
 
-/** The prepare header at the repair's place, which the scan has just found intact. */
+/** Rebuilds a header record in memory from the prepare at `repair.place`, which the scan has just found intact. */
 function repairHeader(opening: Opening, repair: HeaderRepair, done: Done<LogError>): void {
   const { options, found } = opening;
   const { disk } = options;
@@ -362,7 +365,8 @@ function writeRecords(
   disk.read(file, offset, blockBytes, (read) => {
     const own = ops.filter((op) => changed.has(op));
     if (read.ok && own.length === 0) return done(ok(undefined));
-    // A block that was unreadable may be readable now. Prefer its real contents to the placeholder.
+    // A block that the scan could not read may be readable now. If so, use its real contents instead of the filler
+    // bytes that the scan substituted.
     const block = read.ok ? read.value.slice() : bytes;
     for (const op of own) {
       const at = headerPlace(superblock.geometry, op).offset - offset;
@@ -380,7 +384,8 @@ function repairHeaders(opening: Opening, done: Done<LogError>): void {
 function writeHeaders(opening: Opening, done: Done<LogError>): void {
   const { options, superblock, found, repairs } = opening;
   const changed = new Set([...repairs.map(({ op }) => op), ...opening.emptied]);
-  // Include blocks whose damage remains: if one is unreadable, the next record could not be written into it.
+  // Also rewrite the blocks of header records that could not be repaired. Such a block may be unreadable, and a later
+  // partial write to it would fail unless the whole block is written first.
   const blocks = new Map<string, [number, ...number[]]>();
   for (const op of new Set([...changed, ...found.damagedRecords()])) {
     const { sequence, offset } = headerPlace(superblock.geometry, op);
@@ -425,7 +430,8 @@ function clearTornWrites({ options, found }: Opening, done: Done<LogError>): voi
 
 function openedLog({ options, files, held, superblock, found, mended, checkpoints, packFiles }: Opening): OpenedLog {
   const { geometry, trim } = superblock;
-  // A damaged record that reads as zeros looks like free space, but its header record shows that it is used.
+  // Count the space of damaged prepares as used, so that appends do not overwrite it. One that reads as zeros looks
+  // like free space, and only its header record shows otherwise.
   const logFiles = sequencesOf(files, 'segment');
   const damaged = found.damagedPlaces();
   for (const { segment: logFile, offset, lengthBytes } of damaged.values()) {

@@ -16,7 +16,7 @@ interface Row<Kind, Verdict> {
   readonly why: string;
 }
 
-/** Step 1: the wanted id is known. */
+/** The verdicts for a slot whose prepare id is known (step 1 of log slot recovery). */
 export const wantedRows: readonly Row<Seen, WantedVerdict>[] = [
   {
     header: ['none', 'bad', 'wanted', 'other'],
@@ -54,7 +54,10 @@ export const wantedRows: readonly Row<Seen, WantedVerdict>[] = [
 export type SeenAbove = 'none' | 'bad' | 'current' | 'other';
 export type AboveVerdict = 'durable' | 'faulty' | 'undecidable' | 'empty';
 
-/** Step 2: above the suffix. */
+/**
+ * The verdicts for a slot above the suffix stored in the superblock, where no id is known (step 2 of log slot
+ * recovery).
+ */
 export const aboveRows: readonly Row<SeenAbove, AboveVerdict>[] = [
   {
     header: ['none', 'bad', 'current', 'other'],

@@ -46,7 +46,10 @@ function seenWanted(header: HeaderRecord, id: Checksum): Seen {
   return header.header.id === id ? 'wanted' : 'other';
 }
 
-/** Steps 2 and 3: finds the highest op in the log, and the undecided slots above it. */
+/**
+ * Finds the highest op in the log, and the slots above it that are too damaged to tell whether they held a prepare
+ * (steps 2 and 3 of log slot recovery).
+ */
 function findHead(source: SlotSource, wanted: Wanted): { readonly head: number; readonly undecided: readonly Op[] } {
   const suffixHead = wanted.suffix.reduce((highest, entry) => Math.max(highest, entry.op), 0);
   // During a view change the log ends at its frozen suffix. Higher ops belong to no view (pitfall 52 in
@@ -117,7 +120,8 @@ function recoverSlots(source: SlotSource, wanted: Wanted, head: number): readonl
     const header = record.state === 'header' ? record.header : (source.aside?.(at) ?? null);
     const own: Checksum | null = at > suffixHead && header?.view === wanted.logView ? header.id : null;
     const found = recoverSlot(source, at, entry?.id ?? link ?? own, entry?.header ?? null);
-    // A trimmed op may have been acknowledged, so it must not count as missing.
+    // Report a trimmed op as faulty instead of missing. It may have been acknowledged, and a missing op could be
+    // nacked.
     const slot = at < lowest && found.state === 'missing' ? { ...found, state: 'faulty' as const } : found;
     link = slot.header === null ? null : slot.header.parent;
     if (slot.id !== null || slot.state !== 'missing') slots.push(slot);

@@ -69,7 +69,10 @@ export class SlotScan {
     this.index.dropBelow(lowest);
   }
 
-  /** The first op of the lowest headers file: records below `lowest` still name places. */
+  /**
+   * The first op of the lowest headers file. It can be below `lowest`: the records of trimmed ops still show which
+   * parts of the log files are used.
+   */
   get lowestRecorded(): number {
     return this.lowest - ((this.lowest - 1) % this.geometry.headerSlots);
   }
@@ -176,7 +179,10 @@ export class SlotScan {
     return this.index.place(op) === null ? (this.unrecorded.get(op) ?? null) : null;
   }
 
-  /** The body (B) in log slot recovery. Valid after `planRepairs`. */
+  /**
+   * Whether the op's prepare is intact, damaged or absent: the body (B) in log slot recovery. Valid after
+   * `planRepairs`.
+   */
   body(op: number): BodyState {
     if (this.index.place(op) !== null) return 'intact';
     return this.header(op).state === 'none' ? 'none' : 'bad';
@@ -234,7 +240,8 @@ export class SlotScan {
         const same = this.index.holds(op, record.header.id);
         const samePlace = record.place.segment === place.segment && record.place.offset === place.offset;
         if (same && samePlace) continue;
-        // An older prepare with another id: the recorded prepare is damaged, and remains the wanted one.
+        // If the header record names a later prepare with another id, that prepare replaced the intact one and is
+        // damaged. Drop the intact one from the index. In any other case, rewrite the record.
         if (!same && isAfter(record.place, place)) this.index.clear(op);
         else repairs.push({ op, place });
         this.mark('header-record-moved');
@@ -294,7 +301,8 @@ export class SlotScan {
 
   /**
    * The remains of torn writes that no record names. They are zeroed, so that every byte of the log is accounted for.
-   * Nothing is cleared while a header record is damaged, because it may be the only trace of that prepare.
+   * Nothing is cleared while a header record is damaged, because those bytes may then be the only trace of that
+   * record's prepare.
    */
   clearable(): readonly Damage[] {
     return this.hasBadHeaders ? [] : this.damage.filter((damage) => !this.isClaimed(damage));

@@ -55,7 +55,10 @@ export class Erasure {
     return trimming.lowest > op && commit.lowestPending() > op + pipelineMax;
   }
 
-  /** Whether a lost prepare may lie in the log files up to `last`. Its remains must stay until it is appended again. */
+  /**
+   * Whether a lost prepare may lie in the log files up to `last`. Those files must then stay until it is appended
+   * again, because its damaged bytes show that the op may have been acknowledged.
+   */
   private awaitsRepair(last: number): boolean {
     return this.options.lost.remains().some((place) => place === null || place.segment <= last);
   }
@@ -78,7 +81,10 @@ export class Erasure {
     });
   }
 
-  /** A prepare that is skipped stays in the index, which keeps its log file until a later attempt. */
+  /**
+   * Appends an op's prepare again at the end of the log, unless it is unreadable, must be erased, or is being replaced.
+   * A skipped prepare that is still in the index keeps its log file until a later attempt.
+   */
   private relocate(op: Op, point: OpInView, done: () => void): void {
     const { index, commit, files, read } = this.options;
     read(op, index.id(op), (prepare) => {

@@ -71,7 +71,7 @@ export class GroupCommit {
   private headers: Placed[] = [];
   private readonly bodyBuffer = new WriteBuffer();
   private readonly headerBuffer = new WriteBuffer();
-  /** Appends in progress whose prepare is already in the log. */
+  /** The number of unfinished appends that need no write, because the log already has their prepare. */
   private known = 0;
   /** By op, the number of appends that are unfinished, including their header records. */
   private readonly pending = new Map<number, number>();
@@ -83,7 +83,7 @@ export class GroupCommit {
   /** The task of `pause` while it waits for the writes under way. */
   private paused: ((resume: () => void) => void) | 'running' | null = null;
   private readonly laterPauses: ((resume: () => void) => void)[] = [];
-  /** Nothing was written since a log file was left before its end. */
+  /** Appends have moved to a new log file before the previous one was full, and nothing has been written there yet. */
   private hasSkipped = false;
   private onIdle: (() => void) | null = null;
 

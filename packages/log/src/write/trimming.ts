@@ -85,7 +85,10 @@ export class Trimming {
     this.pump();
   }
 
-  /** Marks checkpoint files for removal by their entries, so that a later file of the same name is kept. */
+  /**
+   * Marks the checkpoint files that a trim will remove. Each is remembered by its entry object, so that a new file that
+   * later takes the same name is not removed.
+   */
   private doom(op: number, keep: readonly CheckpointRef[]): void {
     const kept = new Set(keep.map(({ header }) => header.op as number));
     const newest = Math.max(0, ...kept);
