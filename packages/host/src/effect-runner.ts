@@ -187,7 +187,7 @@ export class EffectRunner<State> {
     }
   }
 
-  /** Encodes the message again only for a peer with another protocol version than the one before. */
+  /** Sends a message to each peer. It reuses the encoded frame for consecutive peers with the same protocol version. */
   private sendToPeers(peers: readonly ReplicaId[], message: Message): void {
     const { codec, ports } = this.options.host;
     const { network } = ports;

@@ -16,7 +16,10 @@ import type { Message, Replica } from '@kimberlite/vsr';
 type PrepareMessage = Extract<Message, { readonly type: 'prepare' }>;
 type HeartbeatMessage = Extract<Message, { readonly type: 'heartbeat' }>;
 
-/** A group of small ops has up to `pipelineMax` of them, and ends at any heartbeat. */
+/**
+ * The limits for a group of small ops that a backup applies together: the size of each op, and the log time that the
+ * group spans. Such a group has up to `pipelineMax` ops, and any heartbeat ends it.
+ */
 const small = { opBytesMax: 4096, spanUsMax: 15_000 } as const;
 /**
  * The limits of a group that has an op above `small.opBytesMax`. A heartbeat need not end such a group. `bytesMax`
@@ -33,7 +36,10 @@ const caughtUpAgeUsMax = 300_000;
 export class GroupedCommits {
   private lastPrepareUs = Number.NEGATIVE_INFINITY;
 
-  /** Returns the message without its news of a commit, if that can wait for a later one. */
+  /**
+   * Returns the message, changed so that the backup does not act on its commit number if applying those ops can wait
+   * for a later message.
+   */
   revise<State>(r: Replica<State>, message: Message, nowUs: number): Message {
     if (message.type !== 'prepare' && message.type !== 'heartbeat') return message;
     if (r.status !== 'normal' || message.view !== r.view) return message;

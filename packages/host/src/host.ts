@@ -71,7 +71,7 @@ export class Host<State> {
   private badPeerFrames = 0;
   private readersUntilUs = 0;
   private readonly groupedCommits = new GroupedCommits();
-  /** The latest report that an ack has carried. */
+  /** The latest state-hash report that this replica has sent in an ack. */
   private ackedReport: StateReport | null = null;
   /** The last op that was in the log before the boot. */
   private headAtBoot = 0;
@@ -231,7 +231,10 @@ export class Host<State> {
     return this.clients.responses.currentView();
   }
 
-  /** Counts time that a subject's inputs took, so that the handlers of other callers go first. */
+  /**
+   * Charges a caller for the time spent receiving its messages, so that the function handlers of callers that have used
+   * less time run first.
+   */
   chargeInput(caller: Caller, tookMs: number): void {
     if (this.replica === undefined || caller.tenantId === 'all') return;
     this.replica.shares.charge(caller.tenantId, callerKey(caller, ''), tookMs, this.replica.now / 1000);
@@ -258,7 +261,10 @@ export class Host<State> {
     else this.post({ type: 'timer', timer });
   }
 
-  /** Starts what is due by the clock. Returns the log time and the earliest deadline that is not yet applied. */
+  /**
+   * Fires the heartbeat timer and the timer for scheduled commands now. Returns the log time, and the time of the
+   * earliest scheduled command that is not yet applied.
+   */
   checkDue(): { readonly nowUs: number; readonly dueUs: number | null } {
     // Fire the heartbeat first. After a jump of the clock, a sole voter would otherwise seem to have been stuck since
     // its last heartbeat.
@@ -496,8 +502,8 @@ export class Host<State> {
   }
 
   /**
-   * Leaves out what the replica should not see: requests that exceed the memory, and commits that nothing here waits
-   * for.
+   * Adjusts an event before the replica handles it. It removes requests that the memory guards refuse. If no query or
+   * watch here needs the latest state, it also defers commits, so that ops are applied in groups.
    */
   private revise(replica: Replica<State>, event: Event, nowUs: number): Event {
     if (event.type !== 'message') return this.guardMemory(replica, event);
@@ -522,7 +528,10 @@ export class Host<State> {
     this.ports.removed?.();
   }
 
-  /** Also runs without a call of `stop`: a removed replica stops by itself. */
+  /**
+   * Closes the log and the clients once the replica has stopped. This also runs without a call of `stop`, because a
+   * replica that was removed from the cluster stops by itself.
+   */
   private finishStop(): void {
     this.monitors.scrub.stop();
     const finish = (): void => {

@@ -6,7 +6,10 @@ import { unlessLost } from './unless-lost.ts';
 
 /** The interval at which leases, free slots and the module are checked while there are actions. */
 const pollMs = 250;
-/** The pause after each op, which leaves the log to clients and lets the next op gather steps. */
+/**
+ * The pause after each op that records the progress of actions. It leaves capacity for clients' ops, and lets more
+ * updates accumulate for the next one.
+ */
 const restMs = 5;
 /** A proposal that has not been applied after this time is made again. */
 const resendUs = 1_000_000;
@@ -44,7 +47,7 @@ export class Dispatcher<State> {
     return this.unfinished > 0 || this.rotation.hasNext;
   }
 
-  /** The attempts whose ends have yet to be committed. */
+  /** The number of attempts that are running, about to run, or finished without their outcome being committed yet. */
   get unfinished(): number {
     return this.leases.all.size;
   }
@@ -55,8 +58,8 @@ export class Dispatcher<State> {
   }
 
   /**
-   * The time from which the ready runs of an action count as overdue. Only the primary knows what an action's limits
-   * allow.
+   * The time from which the ready runs of an action count as overdue. For an action with `concurrency` or `perSecond`
+   * limits it is infinite on a backup, because only the primary tracks those limits.
    */
   allowedUs(name: string): number {
     if (this.options.port.limits?.(name) === undefined) return -Infinity;
@@ -70,14 +73,17 @@ export class Dispatcher<State> {
     return () => void this.pauses.delete(pause);
   }
 
-  /** Finds the ready actions of a state whose effects `applied` may not have seen. */
+  /**
+   * Starts dispatching, and checks every tenant for ready actions. Some may have become ready without a call of
+   * `applied`, for example while this replica was a backup.
+   */
   resume(state: State): void {
     this.isActive = true;
     for (const tenantId of this.options.queue.tenants(state)) this.rotation.wake(tenantId);
     if (this.isBusy) this.options.tickWithin(0);
   }
 
-  /** Call it with the effects of each op. */
+  /** Wakes the tenants in which an op has made an action ready. Call it with the effects of each op. */
   applied(effects: readonly unknown[]): void {
     let hasNews = this.inFlight !== null;
     for (const effect of effects) {
@@ -124,14 +130,17 @@ export class Dispatcher<State> {
   }
 
   /**
-   * An unreadable row counts as gone. The lease is then dropped and expires, so that one segment cannot stop all
-   * tenants.
+   * Reads the row of a lease's run. A row in a lost segment counts as gone, so its lease is dropped and expires. One
+   * lost segment thus cannot stop the actions of all tenants.
    */
   private find(state: State, { tenantId, runId }: Lease): StartedAction | undefined {
     return unlessLost(() => this.options.queue.find(state, tenantId, runId), undefined);
   }
 
-  /** Whether the step has been applied, or can no longer be. */
+  /**
+   * Whether the update proposed for this lease has been applied, or can no longer be. Either way, the row no longer has
+   * the version that the update expects.
+   */
   private isDecided(state: State, lease: Lease): boolean {
     return this.find(state, lease)?.version !== lease.version;
   }
@@ -160,8 +169,8 @@ export class Dispatcher<State> {
     for (const lease of this.leases.all) {
       if (proposal.space === 0) break;
       const hasStep = lease.end !== null || lease.expiresAt <= extendBeforeUs;
-      // Check the leases of a held tenant even before they are due. It may have moved away, and its attempts must then
-      // stop at once.
+      // Skip a lease that needs no update, unless its tenant is paused for a move. That tenant may have left the
+      // cluster, and its attempts must then stop at once.
       if (!hasStep && this.options.queue.heldUntil(state, lease.tenantId) <= nowUs) continue;
       const action = this.find(state, lease);
       if (action?.row.holder !== lease.holder) this.drop(lease);

@@ -57,7 +57,10 @@ export class HostActions<State> {
     return this.dispatcher?.isBusy === true;
   }
 
-  /** The attempts whose ends this replica has yet to record. Without a quorum it can record none. */
+  /**
+   * The number of attempts whose outcomes this replica has yet to commit. It is 0 without a quorum, because none can be
+   * committed then.
+   */
   get unfinished(): number {
     const replica = this.replica();
     return replica === undefined || whyNotServing(replica) === 'unavailable' ? 0 : (this.dispatcher?.unfinished ?? 0);

@@ -7,8 +7,8 @@ import { fitsShare, Share } from '@kimberlite/base/internal';
 import type { ActionEnd, ActionStep, StartedAction } from '@kimberlite/wire';
 
 /**
- * Steps, and characters of input, in one op. Each step rewrites its row, so they bound how long the op blocks the event
- * loop.
+ * The most steps in one op, and the most characters of action input in their rows. A step takes or extends a lease, or
+ * records an attempt's end. Each rewrites its row, so these limits bound how long the op blocks the event loop.
  */
 const stepsPerOpMax = 128;
 const inputPerOpMax = 1_048_576;
@@ -31,7 +31,7 @@ export interface Lease {
   version: number;
   /** When the lease ends, in log time. */
   expiresAt: number;
-  /** Null until the attempt has begun. */
+  /** Aborts the running attempt. Null until the attempt has begun. */
   abort: (() => void) | null;
   end: ActionEnd | null;
 }
@@ -88,7 +88,7 @@ export class Leases {
   }
 }
 
-/** The steps of one op. */
+/** Collects the steps for one op. A step takes or extends a lease, or records the end of an attempt. */
 export class Proposal {
   readonly leases: Lease[] = [];
   readonly steps = new Map<number, ActionStep[]>();

@@ -69,7 +69,10 @@ export class Rotation<State> {
     this.backlogs.resume(this.backlogs.open({ tenant, caller: null }));
   }
 
-  /** Call it now and then, because the module and the free slots change without notice. */
+  /**
+   * Makes every paused tenant and throttle eligible again. Call it periodically, because the loaded functions and the
+   * free slots can change without notice.
+   */
   wakeAll(): void {
     for (const backlog of this.backlogs.all()) this.backlogs.resume(backlog);
   }
@@ -134,8 +137,8 @@ export class Rotation<State> {
   }
 
   /**
-   * Begins the attempts that an action's limits allow. A tenant that cannot use its turn leaves the throttle, and joins
-   * it again when its own lane is woken.
+   * Begins the attempts that an action's limits allow. A tenant that cannot begin one leaves this action's queue, and
+   * rejoins it the next time that tenant is served.
    */
   private serveThrottle(round: DispatchPass<State>, throttle: Throttle, share: number): void {
     const { queue } = this.options;

@@ -43,15 +43,15 @@ export class Throttle {
     return this.tenants.size === 0 ? Infinity : Math.max(this.sinceUs, this.allowedUs);
   }
 
-  /** A tenant that already waits keeps its place. */
+  /** Adds a tenant to the end of this action's queue. A tenant that is already waiting keeps its place. */
   join(tenantId: number, nowUs: number): void {
     if (this.tenants.size === 0) this.sinceUs = nowUs;
     this.tenants.add(tenantId);
   }
 
   /**
-   * Gives the first tenant its turn, if one is due. `lease` returns whether it was used, and the tenant then queues
-   * again.
+   * If an attempt is due, calls `lease` for the first waiting tenant. If `lease` returns true, the tenant has begun an
+   * attempt and goes to the end of the queue. Returns false if no attempt was due.
    */
   turn(nowUs: number, lease: (tenantId: number) => boolean): boolean {
     const { dueUs, tenants } = this;

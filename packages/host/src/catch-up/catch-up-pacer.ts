@@ -4,8 +4,8 @@ import { LogGrowth } from './log-growth.ts';
 import { PacePolicy } from './pace-policy.ts';
 
 /**
- * A voter counts as lagging from the delay at which `status` shows it as catching up, until its delay is down to
- * `until`.
+ * A voter counts as lagging once it is `from` behind the primary, until it is only `until` behind. `from` is also the
+ * delay at which `kimberlite status` shows it as catching up.
  */
 const lagUs = { from: 3_000_000, until: 1_000_000 } as const;
 /** A voter that has answered no heartbeat for this long counts as down. */
@@ -17,7 +17,7 @@ const silenceUs = 3_000_000;
 export class CatchUpPacer {
   /** The sizes and times of applied ops. A backup records them too, because it may become the primary. */
   private readonly growth = new LogGrowth();
-  /** Null unless the replica is a serving primary. */
+  /** Decides the limit on writes. Null unless the replica is a serving primary. */
   private policy: PacePolicy | null = null;
 
   /** Call it several times per second. */

@@ -22,7 +22,10 @@ export class LogGrowth {
     return this.samples.at(-1)?.bytes ?? 0;
   }
 
-  /** `sizeOf` returns undefined for an op whose header has left the memory. */
+  /**
+   * Adds a sample for the ops applied since the last one. `sizeOf` returns an op's size, or undefined if its header is
+   * no longer in memory.
+   */
   record(applied: number, atUs: number, sizeOf: (op: number) => number | undefined): void {
     const last = this.samples.at(-1);
     if (last?.op === applied) return;

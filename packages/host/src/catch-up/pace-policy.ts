@@ -7,7 +7,7 @@ import { assert, backoffMs } from '@kimberlite/base';
 // For example, a voter is far behind and applies 10 MB a second, just as much as the primary commits. The primary then
 // commits 5 MB a second for a round of 30 seconds, in which the voter gains 150 MB.
 
-/** The share of its full rate that the primary keeps in any case. */
+/** The primary never limits its writes to less than this fraction of their unlimited rate. */
 const keptShare = 1 / 2;
 /**
  * How long one round limits the writes. If calls keep arriving at the full rate, they wait for up to half a round,
@@ -17,9 +17,15 @@ const roundUs = 30_000_000;
 /** Rates are measured over at least this time, and at most `windowUs`. Checkpoints make them uneven. */
 const measureUs = 4_000_000;
 const windowUs = 30_000_000;
-/** A voter below this share of the full rate would gain almost nothing over a round and the time between rounds. */
+/**
+ * Writes are not slowed for a voter that applies ops at less than this fraction of the primary's unlimited rate. It
+ * would lose between two rounds of limiting almost all that it gains in one.
+ */
 const speedShareMin = 2 / 3;
-/** A voter gets no help if it catches up within `unaided` anyway, or would need more than `aided` despite the help. */
+/**
+ * Writes are not slowed for a voter that would catch up within `unaided` seconds anyway, or that would need more than
+ * `aided` seconds even with slower writes.
+ */
 const catchUpSecondsMax = { unaided: 10, aided: 3600 } as const;
 /** A round has failed if the voter has not gained on the primary in this time. */
 const trialUs = 12_000_000;
@@ -63,7 +69,10 @@ export class PacePolicy {
   private readonly voters = new Map<number, Progress>();
   private readonly failures = new Map<number, { readonly count: number; readonly retryUs: number }>();
 
-  /** `lagging` has the position of each voter that is reachable and behind. */
+  /**
+   * Records the latest progress, and starts or ends a round of limited writes. `lagging` maps each reachable, lagging
+   * voter to the bytes of log that it has applied.
+   */
   update(nowUs: number, ownBytes: number, lagging: ReadonlyMap<number, number>): void {
     this.own.add(nowUs, ownBytes);
     for (const voter of this.voters.keys()) if (!lagging.has(voter)) this.voters.delete(voter);
@@ -90,10 +99,12 @@ export class PacePolicy {
     assert(this.round === null, 'a limit is derived only from a rate without a limit');
     const progress = this.voters.get(voter);
     const speed = progress?.rate() ?? 0;
-    // The higher reading counts, so that neither a stall nor a load that has just risen makes the limit too low.
+    // Take the higher of the long-term and the recent rate, so that neither a stall nor a load that has just risen
+    // makes the limit too low.
     const fullRate = Math.max(this.own.rate() ?? 0, this.own.rate(measureUs) ?? 0);
     if (progress?.rate(measureUs) === 0 || nowUs < (this.failures.get(voter)?.retryUs ?? 0)) return null;
-    // A faster voter needs less help, and none at twice the full rate.
+    // Raise the limit for a voter that is faster than the primary's unlimited rate. At twice that rate, no limit is
+    // needed.
     const bytesPerSecond = keptShare * Math.max(fullRate, speed);
     const isNeeded = bytesPerSecond < fullRate && lagBytes > (speed - fullRate) * catchUpSecondsMax.unaided;
     const isUseful = speed >= speedShareMin * fullRate && lagBytes < (speed - bytesPerSecond) * catchUpSecondsMax.aided;
@@ -103,7 +114,8 @@ export class PacePolicy {
   private continues({ voter, sinceUs }: Round, nowUs: number): boolean {
     const progress = this.voters.get(voter);
     if (progress === undefined || nowUs - sinceUs >= roundUs) return false;
-    // A gain of less than a tenth may be noise.
+    // After the trial period, continue only if the voter is at least 10% faster than the primary. A smaller difference
+    // may be noise.
     if (nowUs - sinceUs < trialUs || (progress.rate(trialUs) ?? 0) > 1.1 * (this.own.rate(trialUs) ?? 0)) return true;
     const count = this.failures.get(voter)?.count ?? 0;
     const retryUs = nowUs + 1000 * backoffMs(retryMs.first, count, { maxMs: retryMs.max });

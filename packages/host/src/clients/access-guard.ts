@@ -36,7 +36,10 @@ export interface Credentials {
    * client keeps it while authentication is being turned on.
    */
   readonly isVerified: boolean;
-  /** True if the node has derived the grant of a provider's token. Such a token has a subject. */
+  /**
+   * True if the token comes from an identity provider, and the node has derived its tenant and permissions from the
+   * claims. Such a token always has a subject.
+   */
   readonly isMapped?: boolean;
 }
 
@@ -76,7 +79,7 @@ export class AccessGuard<State> {
   readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
   private checkedVersion: number | null = null;
-  /** Marks the tenants' sign-outs as they were at the last check. */
+  /** An opaque snapshot of the tenants' sign-outs at the last check, from which the next check finds the new ones. */
   private checkedMark: object | undefined;
 
   constructor(options: HostOptions<State>, replica: () => Replica<State> | undefined) {
@@ -91,10 +94,11 @@ export class AccessGuard<State> {
     return access;
   }
 
-  /** Call it before the connection's first frame. */
+  /** Records who a connection belongs to. Call it before the connection's first frame. */
   authenticated(connection: ConnectionId, credentials: Credentials): void {
-    // Give no identity to an unverified token whose grant the node has derived. Earlier releases ignore such a token,
-    // and its client must keep the same session through an upgrade.
+    // The identity is part of the client id, and so selects the session. Record none for an unverified token from an
+    // identity provider: earlier releases ignore such a token, and its client must keep the same session through an
+    // upgrade.
     if (credentials.isVerified || credentials.isMapped !== true)
       this.identities.set(connection, identityOf(credentials));
     this.setCaller(connection, credentials);
@@ -115,7 +119,7 @@ export class AccessGuard<State> {
     this.unverified.delete(connection);
   }
 
-  /** Undefined for an unrestricted connection. */
+  /** The caller whose rights limit this connection. Undefined if the connection is unrestricted. */
   callerOf(connection: ConnectionId): Caller | undefined {
     return this.callers.get(connection);
   }
@@ -162,11 +166,12 @@ export class AccessGuard<State> {
   }
 
   /**
-   * Why a visitor, or the holder of a call's own token, may not make it. A null `call` stands for any other operation.
+   * Why the caller may not make this function call, or null if it may. The caller is a visitor, or the holder of a
+   * token sent with the call. A null `call` stands for any operation other than a function call.
    */
   authorizeCall(caller: Caller, call: FunctionCall | null): CallDenial | null {
     if (call === null || (caller.isVisitor === true && this.options.isPublic?.(call.tenantId, call.name) !== true)) {
-      // Not logged, because anyone can cause it.
+      // Count this denial but do not log it, because any anonymous client could flood the log.
       this.options.ports.metrics.count('access_denied_total', 1);
       return { code: 'Unauthenticated', message: notPublicMessage };
     }
@@ -214,8 +219,8 @@ export class AccessGuard<State> {
     const caller = this.callers.get(connection);
     const callers = this.awaiting.get(connection)?.get(reply.number);
     let body = callers === undefined ? reply.body : outcomesVisibleTo((index) => callers.get(index), reply.body);
-    // Do not filter by a relay's rights. It has none of its own, and the outcomes were already filtered for its
-    // callers.
+    // Also filter by the connection's rights, unless it only relays the calls of other callers. Such a connection has
+    // no rights of its own, and each outcome was filtered for its caller above.
     const isRelayed = callers !== undefined && caller?.internalRole !== undefined;
     if (caller !== undefined && !isRelayed) body = visibleOutcomes(caller, body);
     return body === reply.body ? reply : { ...reply, body };
@@ -243,8 +248,9 @@ export class AccessGuard<State> {
   }
 
   /**
-   * Logs a denial if the token is revoked. Null while the replica has no state, and so no data to serve. Sign-outs also
-   * end unverified tokens, so that an application behaves the same in development.
+   * Returns and logs a denial if the token is revoked or signed out. Returns null if it is not, and also while the
+   * replica has no state, and so no data to serve. Sign-outs also end unverified tokens, so that an application behaves
+   * the same in development.
    * @internal
    */
   revocationOf(caller: Caller, isVerified: boolean, isLogged = true): CallDenial | null {
@@ -290,7 +296,10 @@ export class AccessGuard<State> {
     return found;
   }
 
-  /** True without a state, and on a new primary that has not yet applied every acknowledged revocation. */
+  /**
+   * Whether this replica may not know of a committed revocation. That is so while it has no trusted state, and on a new
+   * primary that has not yet applied the ops that it inherited.
+   */
   get mayMissRevocations(): boolean {
     const replica = this.replica();
     return replica === undefined || this.state() === null || isApplyingInherited(replica);

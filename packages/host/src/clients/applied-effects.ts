@@ -30,7 +30,8 @@ function notifyClients(effects: readonly unknown[], options: AppliedEffectsOptio
   const { topics, notices } = options.messages(effects);
   options.topicsChanged(topics);
   if (notices.length === 0) return;
-  // Looked up once: an op may have thousands of notices, and there may be thousands of clients.
+  // Index the connections by session once, because an op may have thousands of notices and there may be thousands of
+  // clients.
   const connections = connectionsBySession(options);
   for (const { session, tenantId, position, notice, message } of notices) {
     for (const connection of connections.get(session) ?? []) {
@@ -40,7 +41,10 @@ function notifyClients(effects: readonly unknown[], options: AppliedEffectsOptio
   }
 }
 
-/** Clients that were registered by the same op have the same session. */
+/**
+ * Groups the connections by session number. A session's number is the op that registered it, so clients registered by
+ * the same op share one.
+ */
 function connectionsBySession({ clients, sessionOf }: AppliedEffectsOptions): ReadonlyMap<number, ConnectionId[]> {
   const found = new Map<number, ConnectionId[]>();
   for (const [client, connection] of clients()) {

@@ -6,7 +6,10 @@ import type { Ports } from '../context/ports.ts';
 const denialsMax = 20;
 /** The most commands that are logged per caller and second. An admin of all tenants has no limit. */
 const commandsMax = 200;
-/** Anyone can be a visitor, so all of them share one count, which lasts a minute. */
+/**
+ * The key under which the logged denials of all visitors (callers without a token) are counted together, because anyone
+ * can be one. This count is reset every minute instead of every second.
+ */
 const visitorsKey = 'visitors';
 /** Reasons are cut to this length, because they can quote the caller's input. */
 const reasonLengthMax = 1_000;

@@ -2,8 +2,8 @@ import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import type { Refusal } from '@kimberlite/vsr';
 import { type ClientMessage, type FunctionCall, hasCallToken, readQueryCall } from '@kimberlite/wire';
 
-// A call may carry a token of its own. Checking a signature is asynchronous, so the host hands the tokens to the node
-// between two steps of a frame.
+// A call may carry a token of its own. Checking a signature is asynchronous, and the host is not. So the generator that
+// handles a frame yields the tokens to the node, which checks them and resumes it.
 
 /** Why one call is not admitted. */
 export interface CallDenial extends Pick<Refusal, 'code'> {
@@ -12,7 +12,10 @@ export interface CallDenial extends Pick<Refusal, 'code'> {
 
 export type TokenVerdict = Result<Caller, CallDenial>;
 
-/** Asks for a verdict on each token before the next step. One that gets none is refused. */
+/**
+ * The tokens that the node must verify before it resumes handling a frame. It stores the results in `verdicts`. A token
+ * without a result is refused.
+ */
 export interface TokenCheck {
   readonly tokens: ReadonlySet<string>;
   readonly verdicts: Map<string, TokenVerdict>;

@@ -54,7 +54,10 @@ function bodyBytesOf(message: ClientMessage): number {
   return message.type === 'watch' ? message.body.length : 0;
 }
 
-/** Small queries share a step, because timing a step costs as much as admitting one of them. */
+/**
+ * A frame is handled in steps that the node times. Up to `perStep` queries of at most `bytesMax` share one step,
+ * because reading the clock costs as much as admitting one of them.
+ */
 const smallQueries = { bytesMax: 256, perStep: 16 } as const;
 
 interface Arrival {
@@ -180,8 +183,8 @@ export class ClientIntake<State> {
   }
 
   /**
-   * Closes a single call's connection, and cancels its query if that waits for a position, which could take long. A
-   * running query ends by itself once its connection is gone.
+   * Closes the connection that stands for a `SingleCall`, and cancels the call's query if it waits for a position,
+   * which could take long. A running query ends by itself once its connection is gone.
    */
   leave(connection: ConnectionId): void {
     const { client, message } = this.responses.singleCalls.get(connection) ?? {};
@@ -269,7 +272,10 @@ export class ClientIntake<State> {
     }
   }
 
-  /** Returns the sender of a message that its connection may send. Otherwise it answers, and returns null. */
+  /**
+   * Returns the sender's client id if the connection may send this message. Otherwise it sends a refusal or
+   * disconnects, and returns null.
+   */
   private admit(connection: ConnectionId, message: Exclude<ClientMessage, Hello>): ClientId | null {
     const client = this.connections.clientOf(connection);
     if (client === null) {

@@ -5,7 +5,7 @@ import type { ConnectionId } from '../context/ports.ts';
 
 interface Connection {
   readonly id: ConnectionId;
-  /** Null until its hello was accepted. */
+  /** The client that uses this connection. Null until its hello is accepted. */
   client: ClientId | null;
   /** The negotiated protocol version. */
   version: number;
@@ -30,7 +30,8 @@ const answerBytesMaxDefault = 16_777_216;
 export class Connections {
   private readonly byConnection = new YoungMap<ConnectionId, Connection>();
   /**
-   * Oldest first. Replies go to the newest connection, and to the previous one again if the client closes the newest.
+   * Each client's connections, oldest first. Replies go to the newest connection, and to the previous one again if the
+   * client closes the newest.
    */
   private readonly byClient = new YoungMap<ClientId, ConnectionId[]>();
   private readonly waiting = new Set<ConnectionId>();
@@ -104,7 +105,10 @@ export class Connections {
     return this.byClient.get(client)?.at(-1);
   }
 
-  /** Counts an answer against the bound; false when the client already has too much to read. */
+  /**
+   * Counts a query's answer towards the connection's limit on unread results, `answerBytesMax`. Returns false if it
+   * does not fit. An answer of any size fits while nothing is unread.
+   */
   admitAnswer(id: ConnectionId, sizeBytes: number, waitingBytes: number): boolean {
     const connection = this.find(id);
     if (connection === undefined) return false;
@@ -146,7 +150,10 @@ export class Connections {
     }
   }
 
-  /** Drops the connection's other queued messages, and returns whether any outcome is queued. */
+  /**
+   * Drops all of the connection's queued messages except the outcomes of requests. Returns whether any outcome is
+   * queued.
+   */
   keepOnlyOutcomes(id: ConnectionId): boolean {
     const connection = this.find(id);
     if (connection === undefined) return false;

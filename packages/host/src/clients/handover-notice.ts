@@ -48,7 +48,8 @@ export class HandoverNotice<State> {
   private latestWriters({ clientTable }: Replica<State>): ConnectionId[] {
     const writers = [...this.connections.clients()].flatMap(([client, connection]) => {
       const lastOp = clientTable.sessions.get(client)?.lastOp;
-      // Skip single calls, because a `view` message would end them.
+      // Skip connections that stand for one forwarded call (`SingleCall`). A `view` message would end such a call with
+      // an unknown outcome.
       if (lastOp === undefined || this.responses.singleCalls.has(connection)) return [];
       return isInForce('prepared-handovers', this.connections.versionOf(connection)) ? { connection, lastOp } : [];
     });

@@ -31,11 +31,13 @@ type Request = Omit<ClientRequest, 'client'>;
 export interface MessageChecksOptions<State> {
   readonly access: AccessGuard<State>;
   readonly host: HostOptions<State>;
-  /** Undefined until it has booted. */
+  /** Returns the replica, or undefined until it has booted. */
   readonly replica: () => Replica<State> | undefined;
   /** The live queries of the caller's subject on this node. */
   readonly liveCountOf: (caller: Caller) => number;
-  /** Whether watches leave so much memory that soft limits do not apply. */
+  /**
+   * Whether watches use so little of their memory that a visitor's address may exceed its soft limit on live queries.
+   */
   readonly hasSpareMemory: () => boolean;
   /** The requests and queries that have been admitted, but have not reached the replica yet. */
   readonly arriving: () => number;
@@ -132,8 +134,9 @@ export class MessageChecks<State> {
   private verdictOn(message: ClientMessage, call: FunctionCall, verdict: TokenVerdict): TokenVerdict {
     const replica = this.options.replica();
     if (replica === undefined) return unchecked;
-    // Refuse a write with its own token until `callers` is in force, because an older protocol version might put the
-    // token into the log. A new cluster upgrades within moments, so the error is retryable.
+    // Refuse a write with its own token until the protocol version in force has the `callers` feature, because an older
+    // protocol version might put the token into the log. A new cluster upgrades within moments, so the error is
+    // retryable.
     if (message.type === 'request' && !isInForce('callers', replica.versions.inForce))
       return err({ code: 'Overloaded', message: tokenNeedsUpgrade });
     if (!verdict.ok) return verdict;
@@ -164,7 +167,8 @@ export class MessageChecks<State> {
   ): RefusalCause | null {
     const { body } = message.type === 'request' ? message.request : message.query;
     this.rates.charge(visitor, Math.floor(body.length / visitorCallBytes));
-    // Visitors may not write until `callers` is in force, because their sessions could otherwise evict any other.
+    // Visitors may not write until the protocol version in force has the `callers` feature. Before that, the session
+    // table cannot recognise visitors, and their sessions could evict those of signed-in users.
     if (message.type === 'request' && !isInForce('callers', replica.versions.inForce))
       return { reason: 'recovering', retryAfterMs: 50, message: prematureMessage };
     return this.hasSpaceForVisitor(message, replica)
@@ -186,8 +190,8 @@ export class MessageChecks<State> {
   }
 
   /**
-   * Call it with each admitted query and watch, so that every query of a batch counts as a call. `holder` has the
-   * call's own token.
+   * Call it with each admitted query and watch, so that every query of a batch counts as a call. If the call has a
+   * token of its own, `holder` is that token's caller, who is charged instead of the connection.
    */
   countBatch(connection: ConnectionId, body: Uint8Array, holder?: Caller): void {
     const own = this.options.access.callerOf(connection);
@@ -207,7 +211,10 @@ export class MessageChecks<State> {
     if (caller !== undefined && notRun > 1) this.rates.refund(caller, notRun - 1);
   }
 
-  /** Counts one call unless it is refused. Every release of the client resends such calls in order, after the pause. */
+  /**
+   * Refuses a call as `overloaded` if its caller is over its rate, and otherwise counts it and returns null. Every
+   * release of the client resends refused calls in order after `retryAfterMs`.
+   */
   private rateRefusal(caller: Caller): RefusalCause | null {
     const retryAfterMs = this.rates.waitMs(caller);
     if (retryAfterMs === 0) {

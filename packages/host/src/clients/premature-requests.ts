@@ -6,7 +6,7 @@ import type { Logger } from '../context/ports.ts';
  * How long a command waits for a new cluster's members to connect and upgrade. It is then rejected with an explanation.
  */
 export const upgradeWaitUs = 10_000_000;
-/** Logged when that wait starts. */
+/** The message that is logged when the first request starts to wait for an upgrade. */
 export const upgradeWaitMessage = 'a request waits for an upgrade, because a member has not reported its release';
 
 /**
@@ -15,7 +15,7 @@ export const upgradeWaitMessage = 'a request waits for an upgrade, because a mem
 export class PrematureRequests<State> {
   private readonly machine: HostOptions<State>['stateMachine'];
   private readonly logger: Logger;
-  /** Set by the first request that has to wait. */
+  /** When requests stop waiting for an upgrade. It is set by the first request that has to wait. */
   private untilUs: number | undefined;
 
   constructor(machine: HostOptions<State>['stateMachine'], logger: Logger) {

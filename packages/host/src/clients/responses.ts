@@ -26,7 +26,10 @@ export interface ResponsesOptions<State> extends Pick<HostContext<State>, 'host'
  * single call.
  */
 export class Responses<State> {
-  /** The connections that close with their reply. */
+  /**
+   * The calls that nodes have made on a caller's behalf. Each has a connection id of its own, which is closed with the
+   * reply.
+   */
   readonly singleCalls = new YoungMap<ConnectionId, SingleCall>();
   readonly requestTimer: RequestTimer | undefined;
   isFlushScheduled = false;
@@ -145,7 +148,7 @@ export class Responses<State> {
     this.ports.timers.defer(this.options.flush);
   }
 
-  /** Ends all single calls with the current view, so that their nodes send them elsewhere. */
+  /** Ends every `SingleCall` with a `view` message, so that the node that made it retries at another replica. */
   endSingleCalls(): void {
     for (const [connection, call] of [...this.singleCalls])
       this.endCall(connection, call, [{ type: 'view', ...this.currentView() }]);

@@ -12,7 +12,7 @@ export interface SingleCall {
   readonly view: number;
   readonly login: Result<Credentials | undefined, CallDenial>;
   readonly message: Extract<ClientMessage, { readonly type: 'request' | 'query' }>;
-  /** The backlog of the link that carries the reply. */
+  /** The bytes that wait to be sent on the link that will carry the reply. */
   readonly unreadBytes?: (() => number) | undefined;
   /** Called once, from a later flush. A `view` or an `error` means that the outcome of a request is unknown. */
   readonly replied: (messages: readonly ServerMessage[]) => void;

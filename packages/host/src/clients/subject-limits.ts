@@ -37,12 +37,13 @@ export const burstUs = 4_000_000;
  */
 const pauseUs = 500_000;
 /**
- * When a soft limit on one address's rate is enforced: from the moment that all visitors together have used half of
- * their burst, until they are back at a quarter.
+ * A soft limit on one address's rate is enforced only under load. Enforcement starts when all visitors together have
+ * used half of their burst allowance, and ends when they are back at a quarter.
  */
 const pressureUs = { start: burstUs / 2, end: burstUs / 4 } as const;
 /**
- * Subjects whose use is remembered: one for each connection. Beyond this, the least recently active one starts afresh.
+ * The most subjects whose rate is tracked, which is enough for one per connection. Beyond this, the least recently
+ * active subject is forgotten and regains its full burst.
  */
 export const ratedSubjectsMax = 16_384;
 
@@ -80,7 +81,7 @@ function takeBack(use: Use, calls: number, callsPerSecond: number): void {
 export class CallRates {
   private readonly limits: () => SubjectLimits;
   private readonly nowUs: () => number;
-  /** The least recently active comes first. */
+  /** Each subject's recent use of its rate, with the least recently active subject first. */
   private readonly uses = new Map<string, Use>();
   private readonly allVisitors: Use = { paidUs: 0, pausedUntilUs: 0 };
 

@@ -14,12 +14,12 @@ export const crowdedMessage = 'this node is too busy for calls without a token; 
 
 const queueShare = 1 / 4;
 /**
- * A visitor's query that would be the nth in the queue may have 1/n of these bytes. Visitors' queries then sum to about
- * half of the queue's bytes.
+ * Limits the size of a visitor's query: one that would be the nth in the queue may have 1/n of these bytes. All
+ * visitors' queries together then take at most about half of the queue's byte limit.
  */
 const queryBytesMax = queryQueueBytesMax / 16;
 
-/** A visitor's input counts as a further call for each this many bytes. */
+/** For the rate limit, a visitor's message counts as one extra call for every this many bytes of its body. */
 export const visitorCallBytes = 4_096;
 
 /**

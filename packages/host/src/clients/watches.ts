@@ -28,7 +28,9 @@ const sliceWorkMax = 20_480;
 const waitedShare = 0.5;
 /** Work to end one watch. */
 const endWork = 8;
-/** Watches of one connection that a review handles without a pause. */
+/**
+ * The most watches of one connection that the periodic review for progress and schema changes checks before it yields.
+ */
 const reviewedMax = 4_096;
 /** Unread bytes of a connection above which its watches wait. */
 const waitingBytesMax = 1_048_576;
@@ -67,10 +69,13 @@ export class Watches<State> {
   private readonly options: WatchesOptions<State>;
   private readonly byConnection = new Map<ConnectionId, Watcher<State>>();
   private readonly byTopic = new Map<string, TopicWatches<State>>();
-  /** Each topic's watches, including those that are parked or wait for a run. */
+  /** Each topic's watches, including those that wait for their client to read or for their live query to run. */
   private readonly members = new Map<string, Set<Watch<State>>>();
   private readonly live: LiveSets<State>;
-  /** The topics with work, in round-robin order. A review takes a slot as null. */
+  /**
+   * The topics with pending work, in round-robin order. Null stands for the periodic review of all watches, which takes
+   * its turn like a topic.
+   */
   private readonly busy = new Set<string | null>();
   /** The connections with watches that wait for the client to read. */
   private readonly congested = new Set<ConnectionId>();
@@ -188,7 +193,7 @@ export class Watches<State> {
     this.arm();
   }
 
-  /** Null for a watch of changes. */
+  /** Parses a watch request as a live query. The result holds null if the request is a watch of changes instead. */
   private liveCallOf(
     connection: ConnectionId,
     { set, body }: WatchRequest,
@@ -205,7 +210,10 @@ export class Watches<State> {
     );
   }
 
-  /** The client wants a round of a set at `after` or later, and can take `credit` more. */
+  /**
+   * Handles a client's request for the next results of a set of live queries, at position `after` or later. `credit` is
+   * how many more rounds of results the client can take.
+   */
   nextRound(connection: ConnectionId, set: number, after: number, credit: number): void {
     this.live.next(connection, set, after, credit);
   }
@@ -234,7 +242,7 @@ export class Watches<State> {
     watch.sweep?.delete(watch);
     watch.status = 'closed';
     this.live.delete(watch);
-    // Wake the topic, so that it removes the sweep if this was its last watch.
+    // Wake the topic, so that it stops the scan of changes that served this watch if no other watch shares it.
     this.wake(watch.reader.topic);
   }
 
@@ -258,7 +266,7 @@ export class Watches<State> {
     const state = this.options.state();
     if (state === null) this.live.abandonRounds();
     let work = 0;
-    // Without a state, only a review can run. The topics keep their work.
+    // Without a trusted state, run only the periodic review (slot null). The topics stay in `busy` for later.
     for (const slot of state === null ? [null] : this.busy) {
       if (work >= workMax) break;
       this.busy.delete(slot);
@@ -296,7 +304,10 @@ export class Watches<State> {
     return watcher;
   }
 
-  /** Gives a live call the reader of its latest run. Ends it and returns false if there is no memory for that. */
+  /**
+   * Replaces a live query's filter with the one for the data that its latest run read. If the new filter exceeds the
+   * memory limits, ends the watch and returns false.
+   */
   private replaceReader(watch: Watch<State>, reader: ChangeReader<State>): boolean {
     const watcher = this.watcherOf(watch);
     const { topic, heapBytes } = watch.reader;

@@ -10,7 +10,7 @@ export interface ActionAttempt {
   readonly input: string;
   /** Identifies the run. It is the same in all of its attempts. */
   readonly runId: string;
-  /** The log time of the start, which tells it from other starts with this `runId`. */
+  /** The log time at which the action was started. It distinguishes this run from others that used the same `runId`. */
   readonly startedAt?: number;
   /** Counts from 1. */
   readonly attempt: number;

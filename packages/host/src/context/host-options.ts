@@ -43,9 +43,12 @@ export interface HostOptions<State> {
   readonly scrubSeconds?: number;
   /** Stores how far the scrub has come. Without this, each boot begins a new pass. */
   readonly scrubPositions?: ScrubPositions;
-  /** Without it, a restarted replica does not remember how far its peers had acknowledged. */
+  /**
+   * Persists how far each replica's log was durable, by which old copies of a disk are recognised. If absent, a restart
+   * forgets that.
+   */
   readonly logHistory?: LogHistoryStore;
-  /** What the known archivers need of the log. The host lowers the bound to what the disk can spare. */
+  /** Which trimmed log files to keep for the known archivers. The host lowers `bytesMax` to what the disk can spare. */
   readonly archives?: LogHold | undefined;
   /**
    * Bounds the pages of the state that stay in memory. A function receives the size of the segment table at the boot.
@@ -141,10 +144,10 @@ export type HostPhase = 'new' | 'opening' | 'running' | 'stopping' | 'stopped' |
 
 /** What one subject of a tenant may do on a node, over all its connections. */
 export interface SubjectLimits {
-  /** Commands, queries, calls to functions and new watches. */
+  /** The allowed rate. Each command, query, function call and new watch counts as one call. */
   readonly callsPerSecond: number;
   readonly liveQueries: number;
-  /** Tokens with another role, or without a subject, have no limits. */
+  /** The roles that these limits apply to. Tokens with another role, or without a subject, have no limits. */
   readonly roles: readonly Role[];
   /** @default visitorLimitsDefault */
   readonly visitors?: VisitorLimits;

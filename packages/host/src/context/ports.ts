@@ -11,7 +11,7 @@ export interface Network {
   readonly send: (to: ReplicaId, frame: Uint8Array) => void;
   /** Transmits buffered frames now, because reads may block the process for long. Omit it if `send` buffers nothing. */
   readonly flush?: () => void;
-  /** Sends what is buffered, for a process that is not about to block. */
+  /** Sends the buffered frames now. Unlike `flush`, it assumes that the event loop keeps running. */
   readonly transmit?: () => void;
   /** Asks the peers to extend their failure timeouts, because this process may block. */
   readonly expectPause?: () => void;
@@ -133,9 +133,9 @@ export interface Ports {
   /** The logger. The field keeps its released name. */
   readonly journal: Logger;
   readonly applied: AppliedEffects;
-  /** Without it the host guards neither memory nor disk space. */
+  /** Measures the process's memory. If absent, the host does not refuse writes to protect memory or disk space. */
   readonly heap?: Heap;
-  /** Without it, started actions wait while this replica is the primary. */
+  /** Runs the application's actions. If absent, started actions wait while this replica is the primary. */
   readonly actions?: ActionPort | undefined;
   /** Runs a slice of the work for one topic's watches and live queries, and records its time. */
   readonly timeWatches?: ((topic: string, slice: () => number) => number) | undefined;

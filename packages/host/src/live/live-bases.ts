@@ -1,14 +1,18 @@
 import type { LiveMember } from './live-member.ts';
 
 /**
- * The members of a set by the `basis` of their last run. Each round leaves all members valid for one state, so those
- * with the same basis become outdated together.
+ * Groups the live queries of a set by the `basis` of their last run, which identifies the code and schemas that it
+ * used. Queries with the same basis become outdated together, because each round leaves them all valid for one state.
+ * So only one query per group needs checking.
  */
 export class LiveBases<State> {
   private readonly groups = new Map<unknown, Set<LiveMember<State>>>();
   private readonly basisOf = new Map<LiveMember<State>, unknown>();
 
-  /** Call it after each run. */
+  /**
+   * Records the basis of a member's latest run. Call it after each run. A member without a basis gets a group of its
+   * own.
+   */
   set(member: LiveMember<State>, basis: unknown = member): void {
     if (this.basisOf.get(member) === basis) return;
     this.delete(member);

@@ -3,7 +3,7 @@ import type { ChangeReader, LiveCall, ServerMessage } from '@kimberlite/wire';
 import type { ConnectionId } from '../context/ports.ts';
 import type { Watch } from '../watches/watch.ts';
 
-/** A live call in its set. Times are on the monotonic clock. */
+/** One live query (a live call) in a `LiveSet`. Times are on the monotonic clock. */
 export interface LiveMember<State> {
   readonly watch: Watch<State>;
   readonly call: LiveCall<State>;
@@ -38,22 +38,28 @@ export interface LivePorts<State> {
   readonly isCongested: (connection: ConnectionId) => boolean;
   /** Requests a call of `LiveSets.work` for a topic. */
   readonly activate: (topic: string) => void;
-  /** Makes a topic's sweeps read up to the applied state. */
+  /** Makes the topic's sweeps, the shared scans that match changes to watches, read up to the applied state. */
   readonly wake: (topic: string) => void;
-  /** Whether all of a topic's sweeps have reached the position, and no watch waits to join one. */
+  /**
+   * Whether every watch of the topic that looks for changes has been checked up to `position`: all scans of its changes
+   * (sweeps) have reached it, and no watch waits to join one.
+   */
   readonly isSwept: (topic: string, position: number) => boolean;
-  /** Whether a topic's sweeps are waiting for a lost segment. */
+  /** Whether the scans of a topic's changes are waiting for a lost segment. */
   readonly isStalled: (topic: string) => boolean;
-  /** Requests the next review, even if nothing is committed until then. */
+  /** Makes the next periodic review of all watches run, which would be skipped if nothing were committed until then. */
   readonly needReview: () => void;
-  /** Starts to look for changes after the watch's place. */
+  /** Starts to look for changes that match the watch, from `watch.place` on. */
   readonly join: (watch: Watch<State>) => void;
   readonly filterBytesMax: (watch: Watch<State>) => number;
-  /** Returns false if it has ended the watch instead. */
+  /**
+   * Replaces the watch's filter with the one from its latest run. If the new filter exceeds the memory limits, it ends
+   * the watch and returns false.
+   */
   readonly replaceReader: (watch: Watch<State>, reader: ChangeReader<State>) => boolean;
 }
 
-/** Takes a member out of its sweep, and makes the next round run it. */
+/** Makes the next round run this live query again, and stops looking for changes to its data until then. */
 export function invalidate<State>(member: LiveMember<State>): void {
   member.watch.sweep?.delete(member.watch);
   member.watch.status = 'stale';

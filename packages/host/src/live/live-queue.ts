@@ -13,7 +13,9 @@ import type { RunMemory } from './run-memory.ts';
 
 /** One tenant's live calls may take this share of the time. The rest is left for writes and for other tenants. */
 const timeShare = 0.5;
-/** The share is saved up for this long, so that a burst of calls runs at once. */
+/**
+ * A tenant can save up its unused share of the time for at most this long, so that a later burst of runs need not wait.
+ */
 const savedMsMax = 1_000;
 const workPerMs = 1_000;
 /** The cost of checking whether a set or a caller can take a step. A unit of work is about a microsecond. */
@@ -33,15 +35,27 @@ export class LiveQueue<State> {
   private readonly ports: LivePorts<State>;
   private readonly memory: RunMemory<LiveSet<State>>;
   private readonly captured: (set: LiveSet<State>) => void;
-  /** The time by which the tenant will have earned the time that its steps have used. It must wait until then. */
+  /**
+   * The tenant's live queries must wait until this time. Each step moves it later by the step's duration divided by
+   * `timeShare`.
+   */
   private coveredMs = Number.NEGATIVE_INFINITY;
   /** The sets that may be able to take a step, by caller. */
   private readonly queue = new FairQueue<Set<LiveSet<State>>, Account<number, string>>(() => new Set());
-  /** The paused lanes, whose callers have to wait for time. */
+  /**
+   * The paused lanes of `queue`. Their callers must wait, because the tenant has used its share of the time or a
+   * handler was slow.
+   */
   private readonly throttled = new Set<Sets<State>>();
-  /** Sets that wait for their pause, their connection, memory or a position. */
+  /**
+   * Sets that have work but cannot do it yet. They wait for the pause between rounds to end, for their client to read,
+   * for memory, or for the replica to reach a position.
+   */
   private readonly waiting = new Set<LiveSet<State>>();
-  /** The queued sets that are likely to share a run in their next round. */
+  /**
+   * The queued sets whose next round probably includes a query that other sets have too, so that one run can serve them
+   * all.
+   */
   private readonly sharing = new Set<LiveSet<State>>();
   /** The lowest position that a waiting set needs. */
   private neededPosition = Number.POSITIVE_INFINITY;
@@ -64,7 +78,10 @@ export class LiveQueue<State> {
     return this.neededPosition < Number.POSITIVE_INFINITY;
   }
 
-  /** Whether the queue is empty and its savings are full, so that it can be dropped without changing any behaviour. */
+  /**
+   * Whether the queue is empty and the tenant has saved up the most time that it can. It then behaves like a new queue,
+   * and can be dropped.
+   */
   isSettled(nowMs: number): boolean {
     return this.coveredMs <= nowMs - savedMsMax && this.queue.isEmpty && this.waiting.size === 0;
   }
@@ -84,7 +101,10 @@ export class LiveQueue<State> {
     this.throttled.delete(lane);
   }
 
-  /** Time has passed, so what waits may be able to go on. Returns whether there is work. */
+  /**
+   * Schedules a check of the waiting sets and callers, whose waits may have ended by now. Returns whether there is
+   * work.
+   */
   tick(): boolean {
     this.needsCheck = this.waiting.size > 0 || this.throttled.size > 0;
     return this.isBusy;
@@ -99,11 +119,12 @@ export class LiveQueue<State> {
     }
   }
 
-  /** Takes steps for about `workMax`, and returns the work. */
+  /** Runs live queries for about `workMax` units of work (roughly microseconds). Returns the units used. */
   work(state: State, workMax: number): number {
     const position = this.ports.position(state);
     let work = this.needsCheck || position >= this.neededPosition ? this.check(position) : 0;
-    // Each caller has at most one turn, so that the sweeps advance before a set that waits for them tries again.
+    // Give each caller at most one turn. A set may be waiting for the scan of changes, which can advance only after
+    // this call returns.
     for (let turns = this.queue.readyCount; turns > 0 && work < workMax; turns--) {
       const lane = this.queue.next();
       if (lane === undefined) break;
@@ -142,7 +163,7 @@ export class LiveQueue<State> {
     const [set] = lane.work;
     if (set === undefined) return checkWork;
     // A repair can take the replica back to an earlier state. Abandon a round that is now ahead of it, because the
-    // sweeps would not reach its position soon.
+    // round waits for the scan of changes to reach its position, which could take long.
     if (set.round !== null && set.round.position > position) set.abandonRound();
     if (!this.mayRun(lane.account, nowMs)) {
       this.queue.pause(lane);
@@ -173,9 +194,10 @@ export class LiveQueue<State> {
   }
 
   /**
-   * If this caller must rest, lets other callers stop waiting for the results of its runs. They keep waiting if the run
-   * itself was slow, or if the tenant or the node is short of time or memory, because their own runs would be stopped
-   * too. Returns the work that this took.
+   * Callers with an equal live query wait for one shared run. If that run's caller must pause after a slow handler,
+   * this lets the other callers run the query themselves. They keep waiting if the shared run itself was the slow one,
+   * or if the tenant or the node is short of time or memory, because their own runs would be stopped too. Returns the
+   * units of work used.
    */
   private releaseIfResting({ account, work: sets }: Sets<State>, nowMs: number): number {
     if (this.ports.shares()?.isResting(account.tenant, account.caller, nowMs) !== true) return 0;
@@ -184,8 +206,9 @@ export class LiveQueue<State> {
   }
 
   /**
-   * Starts the rounds of the sharing sets on one state. Otherwise writes between their turns would give each its own.
-   * Returns the work.
+   * Starts a round on the same state for every set that is likely to share a query with other sets. A run can be shared
+   * only on one state, and writes between the sets' turns would give each a different one. Returns the units of work
+   * used.
    */
   private startTogether(state: State, nowMs: number): number {
     const position = this.ports.position(state);
@@ -208,7 +231,7 @@ export class LiveQueue<State> {
 
   /**
    * Charges a step to the tenant and the caller. Time spent reading segments counts in full. Other time is capped,
-   * because a long step was either a stall of the process or a slow handler, whose caller pays by resting.
+   * because a long step was either a stall of the process or a slow handler, for which its caller is paused separately.
    */
   private charge({ account }: Sets<State>, tookMs: number, readMs: number, nowMs: number): void {
     const chargedMs = Math.max(readMs, Math.min(tookMs, slowHandlerMs));

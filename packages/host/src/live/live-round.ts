@@ -1,7 +1,7 @@
 import { SegmentUnavailable } from '@kimberlite/base';
 import { invalidate, type LiveMember } from './live-member.ts';
 
-/** Members that one step checks. */
+/** The most live queries that one step of a round checks for whether they must run again. */
 const checkedMax = 2_048;
 
 /**
@@ -18,7 +18,7 @@ export class LiveRound<State> {
   steppedMs: number;
   /** Heap bytes that the current run holds. */
   memoryBytes = 0;
-  /** Whether a slice of the current run was slow enough to make its caller rest. */
+  /** Whether a slice of the current run was slow enough that its caller must pause before running another handler. */
   hadSlowSlice = false;
   private readonly members: readonly LiveMember<State>[];
   private checked = 0;
@@ -41,7 +41,8 @@ export class LiveRound<State> {
   }
 
   /**
-   * Checks further members, and returns their number. It stops at one whose sweep has not reached the round's position.
+   * Checks further members for whether they must run in this round, and returns how many it checked. It stops at a
+   * member whose changes have not yet been scanned up to the round's position.
    */
   check(): number {
     const first = this.checked;

@@ -16,21 +16,32 @@ const retryMs = { first: 1_000, max: 30_000 } as const;
 const costlyMs = 50;
 /** After such a costly failure, the call ignores changes for this multiple of the time that its run took. */
 const restFactor = 10;
-/** Stale members that are checked for sharing, each time that a set is queued. */
+/** The most out-of-date queries that `isSharing` examines. It runs each time a set is queued, so it must be cheap. */
 const sharingCheckedMax = 16;
 /** The delay before a set that needs a lost segment tries again. */
 const stalledMs = 50;
-/** The time to check one member, and the least that a step and a slice of a run count for. */
+/**
+ * Estimated costs that are charged to the tenant: the time to check one member, the minimum for a step of a round, and
+ * the minimum for a slice of a run.
+ */
 const checkMs = 0.0002;
 const stepMsMin = 0.002;
 const sliceMsMin = 0.02;
-/** The bytes of results that are sent in a millisecond. A result that another call has made costs little else. */
+/**
+ * The assumed speed of sending results, by which their size is charged as time. Sending is nearly the whole cost of a
+ * result that is reused from an equal query.
+ */
 const sentBytesPerMs = 512_000;
 
-/** The sets of one account share its time. */
+/**
+ * Identifies a set of live queries and its owner. All sets with the same tenant and caller share that caller's time.
+ */
 export interface LiveSetIdentity extends Account<number, string> {
   readonly connection: ConnectionId;
-  /** The client's number for it. Null for the single call of a watch without a set, which is sent no ends of rounds. */
+  /**
+   * The number that the client gave the set. Null for a live query that was opened without a set: it gets a set of its
+   * own, and its client is not notified when a round ends.
+   */
   readonly number: number | null;
   readonly topic: string;
 }
@@ -42,7 +53,7 @@ export class LiveSet<State> {
   /** The members that wait for a run. */
   readonly stale = new Set<LiveMember<State>>();
   round: LiveRound<State> | null = null;
-  /** The rounds that the client can still take. */
+  /** How many more rounds of results the client is ready to receive. */
   credit: number;
   private readonly ports: LivePorts<State>;
   private readonly bases = new LiveBases<State>();
@@ -86,7 +97,7 @@ export class LiveSet<State> {
     this.floor = Math.max(this.floor, position);
   }
 
-  /** Whether it will take a step without a further change or message. */
+  /** Whether the set has work that does not depend on a further change to the data or a message from its client. */
   get hasWork(): boolean {
     if (this.members.size === 0 || this.credit <= 0) return false;
     return this.round !== null || this.stale.size > 0 || this.hasResults || this.wanted > this.sent;
@@ -108,12 +119,18 @@ export class LiveSet<State> {
     return this.pausedUntilMs <= nowMs || this.hasNewMember || this.wanted > this.sent;
   }
 
-  /** Members that are likely to run at `position`, if the newest state is at `newest`. */
+  /**
+   * Up to `countMax` members that are likely to run on the state at `position`. A set without a round in progress is
+   * assumed to start one at `newest`, the applied position.
+   */
   upcoming(countMax: number, position: number, newest: number): LiveMember<State>[] {
     return (this.round?.position ?? newest) === position ? nextInTurns([this.stale], countMax) : [];
   }
 
-  /** Whether its next round is likely to share a run with other sets. */
+  /**
+   * Whether the set's next round probably includes a query that other sets have too, so that one run can serve them
+   * all.
+   */
   get isSharing(): boolean {
     let checked = 0;
     for (const { call } of this.stale) {
@@ -137,8 +154,9 @@ export class LiveSet<State> {
   }
 
   /**
-   * Starts or continues a round. Returns the milliseconds, or null if it has to wait for a sweep or for the run of an
-   * equal call. `others` gives the calls of other sets that will run on the round's state.
+   * Starts or continues a round. Returns the milliseconds to charge, or null if the round must wait for the scan of
+   * changes or for another set's run of an equal query. `others` gives the calls of other sets that will run on the
+   * round's state.
    */
   step(newest: State, nowMs: number, others: (countMax: number) => LiveCall<State>[]): number | null {
     const round = this.roundAt(newest, nowMs);
@@ -229,7 +247,10 @@ export class LiveSet<State> {
     else this.ports.send(connection, { type: 'live-result', watch, body });
   }
 
-  /** A round without results is sent only on request, so a client does not learn of changes that it cannot see. */
+  /**
+   * Ends a round, and reports its position to the client. A round without new results is reported only if the client
+   * asked for one, so that a client does not learn of changes that it cannot see.
+   */
   private end({ position, longestRunMs }: LiveRound<State>, nowMs: number): void {
     const { connection, number } = this.identity;
     this.round = null;

@@ -15,7 +15,7 @@ const tickMs = 10;
 interface Membership<State> {
   readonly set: LiveSet<State>;
   readonly member: LiveMember<State>;
-  /** Null without a token. */
+  /** The `subjectKey` of the caller, by which its live queries are counted. Null without a token. */
   readonly subject: string | null;
 }
 
@@ -25,7 +25,9 @@ const keyOf = (connection: ConnectionId, set: number): string => `${connection}/
 export class LiveSets<State> {
   private readonly ports: LivePorts<State>;
   private readonly byWatch = new Map<Watch<State>, Membership<State>>();
-  /** The sets that have a number. */
+  /**
+   * The sets that clients have numbered, keyed by `connection/number`. A live query opened without a set is not listed.
+   */
   private readonly byKey = new Map<string, LiveSet<State>>();
   private readonly counts = new Share();
   /** The sets with work, by topic. The timer is set while there is an entry. */
@@ -35,7 +37,10 @@ export class LiveSets<State> {
   private readonly memory = new RunMemory<LiveSet<State>>();
   /** The sets that have started a round on the newest state since the last `keepCaptured`. */
   private capturing: LiveSet<State>[] = [];
-  /** The rounds that have outlasted a slice, and so hold their segments. */
+  /**
+   * The rounds that continue beyond one slice of work. Each keeps its state's segments on disk until `release` is
+   * called.
+   */
   private readonly holds = new Map<LiveRound<State>, { readonly set: LiveSet<State>; readonly release: () => void }>();
 
   constructor(ports: LivePorts<State>) {
@@ -86,7 +91,7 @@ export class LiveSets<State> {
     this.enqueue(set);
   }
 
-  /** Does nothing for a watch of changes. */
+  /** Removes a live query from its set. Does nothing if `watch` is a watch of changes instead. */
   delete(watch: Watch<State>): void {
     const membership = this.byWatch.get(watch);
     if (membership === undefined) return;
@@ -106,12 +111,13 @@ export class LiveSets<State> {
     if (set === undefined) return;
     set.credit += credit;
     set.want(after);
-    // Let the sweeps catch up with other tenants' commits. Otherwise the round would have to visit every member.
+    // Let this tenant's scans of changes advance to the applied position, which other tenants' commits also raise. If
+    // they lagged, the round would have to check every member instead of only the changed ones.
     this.ports.wake(set.identity.topic);
     this.enqueue(set);
   }
 
-  /** The client can take more results of a call without a set. */
+  /** Adds credit for a live query that was opened without a set, because its client can take more results. */
   more(watch: Watch<State>, credit: number): void {
     const set = this.byWatch.get(watch)?.set;
     if (set === undefined) return;
@@ -119,7 +125,7 @@ export class LiveSets<State> {
     this.enqueue(set);
   }
 
-  /** Takes over a watch that has left its sweep, because its result may have changed. */
+  /** Queues a live query to run again, because the scan of changes has found one that may affect its result. */
   changed(watch: Watch<State>): void {
     const membership = this.byWatch.get(watch);
     if (membership === undefined) return;
@@ -176,7 +182,10 @@ export class LiveSets<State> {
     return work;
   }
 
-  /** Call it before the replica applies anything more: unfinished rounds go on reading their states. */
+  /**
+   * Keeps the states of unfinished rounds readable, in memory and on disk. Call it before the replica applies another
+   * op.
+   */
   keepCaptured(): void {
     if (this.capturing.length === 0) return;
     if (this.capturing.some(({ round }) => round !== null)) this.ports.branch();
@@ -187,7 +196,10 @@ export class LiveSets<State> {
     this.capturing = [];
   }
 
-  /** The states that rounds have captured are no longer trusted. */
+  /**
+   * Abandons all unfinished rounds. Call it when the replica's state is no longer trusted, since they read earlier
+   * versions of it.
+   */
   abandonRounds(): void {
     for (const queue of this.queues.values()) queue.abandonRounds();
   }

@@ -12,8 +12,9 @@ import type { HeapModel } from '@kimberlite/wire';
 import { isPaged, mebibyte } from './meter.ts';
 
 /**
- * The part of the sizing rule that buffers and heap objects may take: memory per byte of the budget, and a fixed
- * amount. The rest is for the runtime, gaps between allocations, and the last bulk write that was admitted.
+ * Buffers and heap objects may take this many bytes per byte of the data budget, plus a fixed amount. That is less than
+ * the memory that a node is sized for (see resident-meter.ts). The rest is for the runtime, gaps between allocations,
+ * and the last bulk write that was admitted.
  */
 const allocatedPerBudgetByte = 1.25;
 const allocatedBaseBytes = 56 * mebibyte;
@@ -37,7 +38,8 @@ export interface BulkPacerOptions<State> {
 }
 
 /**
- * Makes bulk writes wait for memory. A paged state needs no pacing, because its changed bytes schedule the checkpoints.
+ * Makes bulk writes wait for memory. A state that is stored in segments needs no pacing, because its changed bytes
+ * trigger the checkpoints that free them.
  */
 export class BulkPacer<State> {
   private readonly options: BulkPacerOptions<State>;

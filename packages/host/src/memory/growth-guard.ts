@@ -20,7 +20,10 @@ import {
 import type { RequestGrowth } from '@kimberlite/wire';
 import type { Meter } from './meter.ts';
 
-/** Entries after which the guard cleans up its lists: more than a primary can have queued. */
+/**
+ * The number of reservations or refused requests at which the guard cleans up its record of them. It is more than a
+ * primary can have queued.
+ */
 const entriesMax = 4 * requestQueueMax;
 /** When a client should retry. A garbage collection or a full pipeline takes at least this long to finish. */
 const retryAfterMs = 10;
@@ -64,7 +67,10 @@ export class GrowthGuard<State> {
     });
   }
 
-  /** An estimate can read rows. If their segment is lost, the client retries while the replica fetches it. */
+  /**
+   * Like `decide`, but asks the client to retry if estimating the growth needs rows in a lost segment. The replica
+   * fetches that segment meanwhile.
+   */
   private decideOrWait(replica: Replica<State>, request: ClientRequest, usedBytes: number): Verdict | null {
     try {
       return this.decide(replica, request, usedBytes);
@@ -82,7 +88,8 @@ export class GrowthGuard<State> {
     const { ceilingBytes } = meter;
     const fits = usedBytes + bytes <= ceilingBytes;
     if (bytes > 0 && (meter.isFull || !fits)) {
-      // Only a measurement without garbage justifies an error. Until there is one, the client retries.
+      // Refuse for good only on a measurement that excludes garbage. While that measurement is under way, ask the
+      // client to retry.
       const liveBytes = meter.measured(replica);
       if (liveBytes === null) return later;
       const verdict = this.refuseExcess(growth, liveBytes, ceilingBytes);

@@ -88,7 +88,10 @@ export class HeapMeter<State> implements Meter<State> {
     return this.smallest.bytes * (this.isFull ? heapShares.updateCeiling : heapShares.ceiling);
   }
 
-  /** Defined if the heap is full, and the log can refuse a mutation for that after its run. */
+  /**
+   * The heap's usage and limit if it is full, and the protocol version lets the primary run a mutation first and refuse
+   * it only if it adds data. Otherwise undefined.
+   */
   get fullHeap(): FullHeap | undefined {
     if (!this.isFull || !isInForce('full-heap-calls', this.version)) return undefined;
     return { usedBytes: Math.ceil(this.last.liveBytes), limitBytes: Math.floor(this.fullBytes) };

@@ -86,7 +86,7 @@ export class MemoryGuards<State> {
 
   /** Keeps `problem` and the warnings current while no client writes. */
   monitor(replica: Replica<State>): void {
-    // Backups follow the space too, so that a new primary continues a cleanup.
+    // Track the disk space on backups too, so that a new primary can continue freeing the space of deleted data.
     this.space.update(replica);
     if (replica.intake.serving) for (const meter of this.meters) meter.read(replica);
     replica.intake.isGrowthStopped = replica.intake.serving && this.space.isFull;

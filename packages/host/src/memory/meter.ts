@@ -7,7 +7,7 @@ import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
  * the primary's own use also stands for a member that lags or is down.
  */
 export interface Meter<State> {
-  /** The reason of its refusals. */
+  /** The refusal reason for a request that does not fit this resource. */
   readonly reason: 'heap-full' | 'disk-full';
   /** Whether growth is stopped, as of the last `read`. */
   readonly isFull: boolean;
@@ -40,7 +40,9 @@ export function smallestLimit<State>(replica: Replica<State>, ownBytes: number, 
   return smallest;
 }
 
-/** A replica that is replaying its log may not have reached the current budget. */
+/**
+ * Whether the state's data budget is current. While a replica replays its log, a later op may still change the budget.
+ */
 export const knowsBudget = <State>({ execution, applied }: Replica<State>): boolean =>
   execution.stateLoaded && applied >= execution.replayUntil;
 
@@ -51,7 +53,10 @@ export const isPaged = <State>({ machine, versions }: Replica<State>): boolean =
 export const mebibyte = 1_048_576;
 export const mebibytes = (bytes: number): number => Math.ceil(bytes / mebibyte);
 
-/** Lets mutation calls pass a full meter. A mutation might only delete, so the primary judges it after its run. */
+/**
+ * Exempts mutation calls from the refusal of growth when a resource is full. A mutation might only delete data, so the
+ * primary decides after it has run.
+ */
 export const admittingCalls = ({ bytes, keepsSize, isCall }: RequestGrowth): RequestGrowth => ({
   bytes,
   keepsSize: (index) => isCall?.(index) === true || keepsSize(index),

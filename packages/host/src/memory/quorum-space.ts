@@ -11,7 +11,7 @@ import { checkpointBytes, type CheckpointSpace, hasAmpleSpace, type Replica, typ
 import { mebibyte } from './meter.ts';
 import type { SpareSpace } from './spare-space.ts';
 
-/** Samples of this replica's checkpoint bytes: about a minute of them while ops are applied. */
+/** The most samples of `checkpointBytes` that are kept: about a minute's worth while ops are applied. */
 const samplesMax = 256;
 /**
  * How long a voter may have far less space than the quorum before writes stop waiting for it. Its disk then fills,
@@ -31,10 +31,10 @@ interface VoterSpace extends CheckpointSpace {
   readonly replica: number;
 }
 
-/** Finds the checkpoint bytes that the voters' disks can store. */
+/** Finds how many bytes of checkpoints the voters' disks can store, as a limit on the replica's `checkpointBytes`. */
 export class QuorumSpace<State> {
   limitBytes = Number.POSITIVE_INFINITY;
-  /** Whether a voter that writes wait for may soon have more space. */
+  /** Whether one of the voters whose disks limit writes may soon have more space. */
   isFreeing = false;
   private readonly own: SpareSpace;
   private readonly peers: VoterVitals<State>;

@@ -22,7 +22,10 @@ import { PendingEstimate } from './pending-estimate.ts';
 /** Memory for the runtime, the connections and the changes since the last checkpoint. */
 export const besideCacheBytes = 400 * mebibyte;
 
-/** The sizing rule: memory per byte of the budget in use, and a fixed amount. */
+/**
+ * The memory that a node needs for a state without segments: this many bytes per byte of data that counts towards the
+ * budget, plus a fixed amount.
+ */
 const residentPerBudgetByte = 1.5;
 const residentBaseBytes = 200 * mebibyte;
 /**
@@ -32,16 +35,23 @@ const residentBaseBytes = 200 * mebibyte;
 const updatedPerBudgetByte = 2;
 const updatedBaseBytes = 250 * mebibyte;
 const nearlyFullShare = 0.75;
-/** The share of a limit that data may always use, so that a node below the fixed amount still accepts a little. */
+/**
+ * Data may always use this fraction of the memory limit, so that a node with less than `residentBaseBytes` still
+ * accepts a little.
+ */
 const dataShareMin = 1 / 16;
 /**
- * How far admitted requests may take the use, as a multiple of the capacity. `updateCeiling` applies instead while
- * growth is stopped, so that updates that enlarge no row can continue.
+ * The data plus the admitted requests may reach this multiple of the capacity, which is the data that the smallest
+ * member has memory for. `updateCeiling` applies instead while growth is stopped, so that updates that enlarge no row
+ * can continue.
  */
 const ceiling = 1.03;
 const updateCeiling = 1.06;
 
-/** Multiples of the capacity: above the first, history is reclaimed down to the second. */
+/**
+ * Once the data exceeds `reclaimAbove` times the capacity, history is trimmed until it is down to `reclaimTo` times the
+ * capacity.
+ */
 const reclaimAbove = 0.9;
 const reclaimTo = 0.85;
 /** The shortest time between two proposals to reclaim. */

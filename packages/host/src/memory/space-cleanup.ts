@@ -19,7 +19,10 @@ import { copies, type SpareSpace, unstoredBytes } from './spare-space.ts';
 
 /** While space is low, a step that frees some is taken every `intervalUs`, and trims `historyBytes` of history. */
 const freeing = { intervalUs: 1_000_000, historyBytes: 64 * mebibyte } as const;
-/** Deletes get extra checkpoints for this long after space was last low, so that a cleanup is not left half freed. */
+/**
+ * For this long after space was last low, even small deletes trigger extra checkpoints. Otherwise the later deletes of
+ * an operator's cleanup would not free their space.
+ */
 const cleanupUs = 60_000_000;
 /**
  * A lagging replica may have skipped an extra checkpoint and kept an older one, so one more follows after this long.
@@ -75,14 +78,17 @@ export class SpaceCleanup<State> {
   }
 
   /**
-   * Plans enough extra checkpoints to replace all kept ones. That also frees overwritten data, and lowers a reserve
-   * that one large checkpoint has raised.
+   * Plans enough extra checkpoints to replace all kept ones. That also frees overwritten data, and lowers the space
+   * that the log reserves for the next checkpoint, which it estimates from the size of the last one.
    */
   replaceCheckpoints(): void {
     this.checkpointsOwed = checkpointsKept;
   }
 
-  /** `isLow` means that no quorum of voters has much spare space. */
+  /**
+   * Takes the next step of freeing space, and reports the available space to the replica. `isLow` means that no quorum
+   * of voters has much spare space.
+   */
   update(replica: Replica<State>, isLow: boolean): void {
     if (!isPaged(replica) || !replica.execution.stateLoaded) return this.report(replica);
     const { now, space } = replica;
@@ -147,8 +153,8 @@ export class SpaceCleanup<State> {
     const { shrinking } = this;
     if (shrinking !== null && oldestKept(replica) < shrinking.op && replica.now >= shrinking.atUs + regularUs)
       return true;
-    // A checkpoint replaces the high estimate of the changes with their real size. Starting it when half of the space
-    // is used lets writes continue meanwhile.
+    // Request a checkpoint once the unstored changes are estimated to fill half of the available space. It replaces
+    // that high estimate with their real size, and the other half lets writes continue meanwhile.
     const bytes = checkpointBytes(replica);
     const isHalfUsed =
       replica.space.openBytes > 0 && bytes - storedCheckpointBytes(replica) > quorum.limitBytes - bytes;

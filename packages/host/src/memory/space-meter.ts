@@ -13,7 +13,10 @@ import { SpaceCleanup, type SpaceCleanupOptions } from './space-cleanup.ts';
 
 /** How far admitted requests may exceed the spare space. It is enough for the estimate of the largest write. */
 const slackBytes = 16 * mebibyte;
-/** With this much more spare space than data, no request or build can exhaust it, so none is estimated. */
+/**
+ * If the spare space exceeds the size of the data by this much, no request or index build can exhaust it, so their
+ * growth is not estimated.
+ */
 const ampleBytes = 1024 * mebibyte;
 
 export interface SpaceMeterOptions<State> extends Omit<SpaceCleanupOptions<State>, 'quorum'> {
@@ -28,7 +31,10 @@ export class SpaceMeter<State> implements Meter<State> {
   ceilingBytes = Number.POSITIVE_INFINITY;
   private readonly options: SpaceMeterOptions<State>;
   private readonly pending: PendingEstimate<State>;
-  /** The voter with the least spare space in the quorum that has the most. */
+  /**
+   * The voter whose disk limits growth. Of the voters with the most spare space that together form a replication
+   * quorum, it has the least.
+   */
   private limiting: MemberLimit = { replica: 0, bytes: Number.POSITIVE_INFINITY };
   private usedBytes = 0;
   private readonly quorum: QuorumSpace<State>;

@@ -19,11 +19,11 @@ import { isPaged, mebibyte } from './meter.ts';
  * limit.
  */
 const margin = { share: 1 / 4, bytesMax: 1024 * mebibyte } as const;
-/** How often an idle replica with enough space reads it. */
+/** How often the free disk space is read while the replica is idle and has enough. */
 const idleIntervalUs = 5_000_000;
 /**
- * This much may always wait for a checkpoint, so that small deletes continue when other programs have taken the
- * reserve.
+ * Checkpoints are always assumed to have this much space, so that small deletes continue even when other programs have
+ * filled the disk.
  */
 const unstoredBytesMin = mebibyte;
 
@@ -47,14 +47,17 @@ function isCheckpointing<State>({ checkpointing, segments }: Replica<State>): bo
 
 /** Tracks the parts of this replica's free disk space that new data and checkpoints may take. */
 export class SpareSpace {
-  /** Both are undefined while the file system does not report its free space. */
+  /**
+   * `freeBytes` is the disk's free space, and `bytes` the part of it that new data may take. Both are undefined while
+   * the file system does not report its free space.
+   */
   freeBytes: number | undefined;
   bytes: number | undefined;
   /** The space left for further checkpoints. Its `bytes` are negative if even the changes so far may not fit. */
   forCheckpoints: CheckpointSpace | undefined;
   /**
-   * Whether the disk is so full that the working space, which checkpoints must leave free, is over half of the free
-   * space.
+   * Whether the disk is so full that the replica should trim its log as far as it can. That is so when the space that
+   * checkpoints must leave free (`workingBytes`) is over half of the free space.
    */
   isLogInTheWay = false;
   /** The spare space below which a disk of this size is about to run out. */
@@ -88,7 +91,8 @@ export class SpareSpace {
     const pendingBytes = checkpointBytes(replica) - storedCheckpointBytes(replica);
     const isFreeing = isCheckpointing(replica) || log.packSpace.isReclaiming();
     log.packSpace.expect(isPaged(replica) ? pendingBytes * copies(replica) : Number.POSITIVE_INFINITY);
-    // The log that is held for archivers counts as free, because it gives way to every other use.
+    // Trimmed log files that are kept for archivers count as free space, because they are deleted when anything else
+    // needs it.
     const heldBytes = log.held?.sizeBytes() ?? 0;
     this.options.disk.free((free) => {
       this.isReading = false;

@@ -3,7 +3,10 @@ import type { StatusWarning } from '@kimberlite/wire';
 import type { Ports } from '../context/ports.ts';
 
 const page = 'docs/operations/deployment.md#clocks';
-/** A gap between the newest op and the clock at startup that is logged. A time zone mistake is at least this large. */
+/**
+ * At startup, a gap of at least this size between the newest op's timestamp and the clock is logged. A wrong time zone
+ * causes a gap at least this large.
+ */
 const startupGapUsMin = 30 * 60_000_000;
 
 const seconds = (us: number): number => Math.round(us / 1_000_000);

@@ -12,7 +12,7 @@ export class DivergenceLog {
     this.ports = ports;
   }
 
-  /** As of the last `check`. */
+  /** Whether the replica was quarantined at the last `check`. */
   get isQuarantined(): boolean {
     return this.logged !== null;
   }

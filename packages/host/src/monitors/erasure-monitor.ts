@@ -2,11 +2,17 @@ import type { Log } from '@kimberlite/log';
 import type { Replica } from '@kimberlite/vsr';
 import type { Ports } from '../context/ports.ts';
 
-/** The pause between attempts doubles within these bounds. Most wait only for a write, a few for a repair. */
+/**
+ * The pause between attempts at an erasure doubles within these bounds. Most attempts fail only until a pending write
+ * ends, but a few must wait for a repair.
+ */
 const retryUsMin = 10_000;
 const retryUsMax = 5_000_000;
 
-/** Has the log erase what the replica has released, and reports when it is gone. */
+/**
+ * Completes an erasure of deleted data. Once the replica no longer needs the old ops and checkpoints, it has the log
+ * remove them from its files, and logs when that is done.
+ */
 export class ErasureMonitor {
   private readonly ports: Pick<Ports, 'journal'>;
   private erasedOp = 0;

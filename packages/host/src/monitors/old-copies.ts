@@ -2,7 +2,7 @@ import { type LogHistory, membersOf, type Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { LogHistoryStore } from '../context/host-options.ts';
 
-/** The shortest time between two saves of marks. Each costs a sync, which no op waits for. */
+/** The shortest time between two saves of the log history. Each save costs a disk sync, although no op waits for it. */
 const saveIntervalUs = 1_000_000;
 
 /** Saves the replica's log history when it has changed. */

@@ -44,9 +44,9 @@ export class PackCheck {
   }
 
   /**
-   * The first check waits for the replay and the view change: it reads every branch twice, and their disk calls would
-   * queue behind those reads. Meanwhile the replica counts as incomplete, and fetches a missing segment from a peer
-   * when it needs one.
+   * Starts a check of the packs. The first check after a boot is postponed until the replay and the view change have
+   * ended, because it reads every branch segment twice and would delay their disk calls. Meanwhile the replica counts
+   * as incomplete, and fetches a missing segment from a peer when it needs one.
    */
   request<State>(replica: Replica<State>): void {
     const mayWait = this.isFirst && replica.checkpoint > 0 && replica.group.voters.length > 1;

@@ -20,8 +20,8 @@ export function loadingOf<State>(replica: Replica<State> | undefined): Loading |
 }
 
 /**
- * Rounds of requests for a trusted checkpoint, about 15 seconds, before that needs an operator. One round usually
- * suffices.
+ * After this many failed rounds of asking peers for a trusted checkpoint, about 15 seconds, the replica reports that it
+ * needs an operator. One round usually suffices.
  */
 const failedRoundsMax = 100;
 
@@ -58,7 +58,7 @@ export class ProgressLog {
   private syncing: string | null = null;
   private droppedAt = 0;
   private problem: string | null = null;
-  /** The checkpoint being loaded, and the last tenth that was logged. */
+  /** The checkpoint being loaded, and its progress in tenths when that was last logged. */
   private loading: { readonly op: number; readonly tenth: number } | null = null;
 
   /** `onView` is called when the replica becomes normal in a view. */

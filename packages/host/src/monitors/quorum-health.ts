@@ -14,7 +14,10 @@ import type { HostOptions } from '../context/host-options.ts';
 import type { SpareSpace } from '../memory/spare-space.ts';
 import { toleratedLosses } from './tolerated-losses.ts';
 
-/** How long a round trip or an applied heartbeat counts: six pings, so that one pause does not fail a health check. */
+/**
+ * How long a round trip with a peer, or being caught up with a heartbeat, counts as recent. It spans six pings, so that
+ * one pause does not fail a health check.
+ */
 const recentUs = 3_000_000;
 /** An op that stays uncommitted for this long means that writes have stopped, whatever the cause. */
 const stalledUs = 5_000_000;
@@ -34,7 +37,10 @@ export class QuorumHealth<State> {
   private readonly connectedUs = new Map<number, number>();
   /** The latest heartbeat answer of each backup and standby. */
   private readonly answers = new Map<number, HeartbeatOkMessage>();
-  /** The latest view that each voter joined. It shows a new primary its quorum until heartbeats are answered. */
+  /**
+   * The view and arrival time of each voter's latest do_view_change. A new primary counts these as its quorum until its
+   * heartbeats are answered.
+   */
   private readonly joined = new Map<number, { readonly view: number; readonly atUs: number }>();
   private readonly peerVitals = new Map<number, Vitals | undefined>();
   /** The highest commit number in any heartbeat. A backup's own commit number stops at the end of its log. */
@@ -43,7 +49,10 @@ export class QuorumHealth<State> {
   private target: { readonly commit: number; readonly atUs: number } | undefined;
   /** When the latest heartbeat arrived whose commit number has been applied. */
   private currentAsOfUs: number | undefined;
-  /** The head of the log at a heartbeat, kept until it is on disk. A backup whose disk hangs still applies ops. */
+  /**
+   * An op that was the head when a heartbeat arrived, and that time. It is replaced only once the op is on disk, so its
+   * age reveals a hanging disk. The applied op would not, because a backup applies ops from memory.
+   */
   private storing = { op: 0, sinceUs: 0 };
 
   constructor(
@@ -126,7 +135,10 @@ export class QuorumHealth<State> {
     return { ...own, hasQuorum: Math.max(answers.length, electors.length) + 1 >= r.quorums.replication, writes };
   }
 
-  /** Members with a recent round trip. A connection can stay open while it carries nothing, or carries only one way. */
+  /**
+   * The members with which a round trip has completed recently. An open connection is not enough, because it may
+   * deliver nothing, or deliver in only one direction.
+   */
   contacts(r: Replica<State>, nowUs: number): readonly number[] {
     const connections = this.options.connections?.();
     return membersOf(r.group).filter((peer) => {
@@ -148,14 +160,18 @@ export class QuorumHealth<State> {
   }
 
   private isCaughtUp(r: Replica<State>, nowUs: number): boolean {
-    // A new primary commits the ops it inherited, which clients may have seen acknowledged.
+    // A new primary is caught up only once it has applied the ops that it inherited, because clients may have seen them
+    // acknowledged.
     if (isPrimary(r)) return r.intake.serving && r.applied >= r.replication.inherited;
     if (awaitsDisk(r, this.storing.op) && nowUs - this.storing.sinceUs >= stalledUs) return false;
     return r.execution.stateLoaded && isRecent(this.currentAsOfUs, nowUs) && this.lag(r) <= lagOpsMax;
   }
 }
 
-/** A backup reports applied op 0 while it fetches a checkpoint, is quarantined or has a full disk. */
+/**
+ * Whether the backup that sent this heartbeat reply can acknowledge prepares. One that cannot reports applied op 0: it
+ * is fetching a checkpoint, is quarantined or has a full disk.
+ */
 const acknowledges = ({ applied, commit }: HeartbeatOkMessage): boolean => applied > 0 || commit === 0;
 
 function writeProblem<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[], nowUs: number): string | null {

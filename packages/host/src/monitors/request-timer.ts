@@ -53,7 +53,7 @@ export class RequestTimer {
         return this.forget(connection, 'read', reply.query);
       case 'registered':
       case 'evicted':
-        // A new session numbers its requests from the start.
+        // Forget the arrival times of earlier writes, because a new session reuses their request numbers.
         return this.arrivals.write.get(connection)?.clear();
       default:
         unreachable(reply);

@@ -24,7 +24,10 @@ const hurriedBytesPerSecond = 134_217_728;
 const pauseMinMs = 1;
 const pauseMaxMs = 60_000;
 
-/** Lost segments that are counted at a time. A lost pack holds thousands. */
+/**
+ * The most lost segments that are tracked for the damage counters at once. A limit is needed because one lost pack
+ * holds thousands.
+ */
 const segmentsMax = 1_024;
 
 /** The pause before the first step, unless a whole pass is due sooner. */
@@ -206,8 +209,8 @@ export class ScrubSchedule<State> {
   }
 
   /**
-   * `damaged` lists the checkpoints that the replica cannot read now. One that has left the set was repaired or
-   * replaced.
+   * Updates the counters of found and repaired damage. `damaged` lists the checkpoints that the replica cannot read
+   * now. A checkpoint that has left the set was repaired or replaced.
    */
   sawCheckpoints(damaged: ReadonlySet<string>): void {
     if (damaged === this.checkpointsDamaged) return;

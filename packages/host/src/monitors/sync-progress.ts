@@ -5,11 +5,11 @@ import type { Ports } from '../context/ports.ts';
 const logIntervalUs = 10_000_000;
 
 /**
- * Counts and logs what a replica fetches of a checkpoint. There is no total: a missing branch hides the segments below
- * it.
+ * Counts and logs the bytes that a replica has fetched of a checkpoint. The total is unknown, because segments form a
+ * tree, and those below a missing one cannot be listed yet.
  */
 export class SyncProgress {
-  /** Undefined unless a checkpoint is being fetched or installed. */
+  /** The checkpoint's op and the bytes fetched so far. Undefined unless a checkpoint is being fetched or installed. */
   current: StatusRow['stateSync'];
   private readonly logger: Ports['journal'];
   private fetchedBytes = 0;

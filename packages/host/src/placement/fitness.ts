@@ -2,8 +2,8 @@ import { quorumsOf } from '@kimberlite/base';
 import type { StatusRow } from '@kimberlite/wire';
 
 /**
- * Whether a running replica could serve as the primary now. A view change does not count against it, because the role
- * may need several to reach it.
+ * Whether a running replica could serve as the primary now. It still counts as fit during a view change, because the
+ * primary role may need several view changes to rotate to it.
  */
 export function isFitForPrimary(row: StatusRow): boolean {
   const { status, role, voters, health, warnings = [] } = row;

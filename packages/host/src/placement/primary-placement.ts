@@ -1,17 +1,32 @@
 import type { PrimaryHold, ZoneProfile } from '@kimberlite/wire';
 
-/** The interval between calls of `decide`, and between the profiles of a node that has `primaryZones`. */
+/**
+ * The interval between calls of `decide`. A node that has `primaryZones` also sends its peers its profile (its zone and
+ * whether it is fit to be the primary) this often.
+ */
 export const placementTickMs = 500;
-/** How long an operator's transfer suspends the preference: enough to remove a member or reboot a machine. */
+/**
+ * After an operator transfers the primary role, it is not moved back to a preferred zone for this long. That is enough
+ * to remove a member or reboot a machine.
+ */
 export const primaryHoldMs = 600_000;
 
-/** A fit voter whose profile is older than this has stalled or is cut off. A raised failure timeout adds to it. */
+/**
+ * A voter stops counting as fit to be the primary once its latest profile is older than this plus the failure timeout.
+ * It has then stalled or is cut off.
+ */
 const profileGapMs = 1300;
 const stabilityMsMin = 10_000;
 const stabilityFailureTimeouts = 10;
-/** The wait doubles with each hand-over to a voter, up to this many times. */
+/**
+ * A voter must stay fit for a while before it is handed the primary role. That wait doubles with each recent hand-over
+ * to the same voter, up to this many times.
+ */
 const doublingsMax = 5;
-/** Stability periods without a hand-over after which the wait resets. It must exceed the longest wait. */
+/**
+ * A voter's earlier hand-overs are forgotten after this many times `stabilityMs` without another. It must exceed the
+ * longest wait before a hand-over, which is 2 ** `doublingsMax` such periods.
+ */
 const forgetPeriods = 60;
 
 /** This replica's situation at one tick. */
@@ -37,7 +52,7 @@ export interface HandOver {
 }
 
 interface Voter {
-  /** Null until one arrives on the current connection. */
+  /** The voter's latest report of its zone and fitness. Null until one arrives on the current connection. */
   profile: Omit<ZoneProfile, 'hold'> | null;
   profileMs: number;
   isFit: boolean;
@@ -83,7 +98,10 @@ export class PrimaryPlacement {
     this.extendHold({ view, remainingMs: primaryHoldMs }, nowMs);
   }
 
-  /** The hold in force, or null. */
+  /**
+   * The current hold, or null. A hold suspends automatic hand-overs for a while after an operator has transferred the
+   * primary role.
+   */
   hold(nowMs: number): PrimaryHold | null {
     if (this.held === null || nowMs >= this.held.untilMs) return null;
     return { view: this.held.view, remainingMs: Math.ceil(this.held.untilMs - nowMs) };
@@ -111,7 +129,8 @@ export class PrimaryPlacement {
   }
 
   /**
-   * Nodes repeat each other's holds. Ignoring a small extension keeps the network's delay from prolonging one forever.
+   * Starts or extends the hold that suspends automatic hand-overs. A small extension is ignored: nodes pass the
+   * remaining time on to each other, and each network delay would otherwise prolong the hold, forever.
    */
   private extendHold({ view, remainingMs }: PrimaryHold, nowMs: number): void {
     const untilMs = nowMs + Math.min(remainingMs, primaryHoldMs);
@@ -132,13 +151,16 @@ export class PrimaryPlacement {
       if (replica === now.primary && replica !== now.self) voter.sinceMs = nowMs;
       if (nowMs - voter.handOverMs >= forgetPeriods * stabilityMs(now)) voter.handOvers = 0;
     }
-    // Once the role is in the best zone, the hold has no purpose, and would only delay the return after a failure. Its
-    // record stays, so that a peer's late copy does not bring it back.
+    // End the hold on automatic hand-overs once the primary is in the best zone, where it would only delay the role's
+    // return after a failure. Keep it as an expired record, so that a peer's late message does not restart it.
     if (this.held === null || now.primary === null || now.view <= this.held.view) return;
     if (this.rank(now, now.primary) === 0) this.held = { view: now.view, untilMs: Number.NEGATIVE_INFINITY };
   }
 
-  /** Lower is better. Zones that are not listed share the last rank. */
+  /**
+   * The position of the replica's zone in `primaryZones`, where lower is better. Zones that are not listed share the
+   * last rank.
+   */
   private rank({ own: { primaryZones } }: Situation, replica: number): number {
     const index = primaryZones.indexOf(this.known.get(replica)?.profile?.zone ?? '');
     return index < 0 ? Number.POSITIVE_INFINITY : index;
@@ -152,7 +174,10 @@ export class PrimaryPlacement {
     );
   }
 
-  /** The first stable voter of the best rank, if it is better than this replica and the way to it is clear. */
+  /**
+   * Chooses the voter to hand the primary role to, or null. It is the first in rotation order of the long-fit voters in
+   * the best zone. It must be a better primary than this replica, and the voters before it must pass the role on.
+   */
   private choose(now: Situation, nowMs: number): number | null {
     const { self, voters } = now;
     const at = voters.indexOf(self);
@@ -166,8 +191,8 @@ export class PrimaryPlacement {
     const best = Math.min(...stable.map((replica) => this.rank(now, replica)));
     const target = stable.find((replica) => this.rank(now, replica) === best);
     if (target === undefined || best === Number.POSITIVE_INFINITY) return null;
-    // A primary that has been unfit for a while also yields to a voter of equal rank, because the role may only have
-    // been passing through on its way there.
+    // Hand over only to a better zone, or to an equally good one if this primary has been unfit for a while. The role
+    // rotates, so it may have reached this replica only on its way to that voter.
     const own = this.rank(now, self);
     if (best > own || (best === own && !hasLasted(self, false))) return null;
     // Views rotate in order, so the primary role passes through each voter before the target. Wait if one of those has

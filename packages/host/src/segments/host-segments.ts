@@ -9,13 +9,13 @@ const cacheBytesDefault = 268_435_456;
 /** A read that takes this long has waited for the device, not just for the system's page cache. */
 const slowReadUs = 150;
 /**
- * The disk counts as slow once the lead of slow reads over fast reads reaches this. Fewer slow reads may only have been
- * delayed by a garbage collection.
+ * The disk counts as slow once a score reaches this value. Each slow read adds 1 to the score, and each fast read
+ * subtracts `fastReadLead`. Fewer slow reads may only have been delayed by a garbage collection.
  */
 const slowLeadMin = 4;
 /**
- * How much a fast read subtracts from the lead of slow reads. It is below 1, because a disk is slow even if the
- * system's page cache answers most reads.
+ * How much a fast read lowers the score of slow reads. It is below 1, because a disk is slow even if the system's page
+ * cache answers most reads.
  */
 const fastReadLead = 1 / 4;
 /** Background reads are not timed, so one read blocks this often to show whether the disk is still slow. */
@@ -25,7 +25,7 @@ const sampleEveryUs = 100_000;
  * delay that triggered it.
  */
 const slowForUs = 10_000_000;
-/** How long after a read further misses are expected. */
+/** For this long after a segment was read from disk, further cache misses are expected. */
 const coldForUs = 10_000_000;
 
 export interface HostSegmentsOptions<State> {
@@ -85,7 +85,10 @@ export class HostSegments<State> implements SegmentSource {
     metrics.watchGauge?.('cache_limit_bytes', () => this.cacheBytes);
   }
 
-  /** Undefined for a state machine whose checkpoints hold the whole state. */
+  /**
+   * Creates the port through which the replica uses segments. Returns undefined for a state machine whose checkpoints
+   * hold the whole state.
+   */
   forReplica(tableBytes = 0): ReplicaSegments<State> | undefined {
     this.cacheBytes = this.cacheBytesBeside(tableBytes);
     const { hasher, stateMachine } = this.options.host;
@@ -232,7 +235,10 @@ export class HostSegments<State> implements SegmentSource {
     if (this.silentSinceUs !== null) this.keepAliveIfDue(this.silentSinceUs);
   }
 
-  /** Counts the time between reads too, because using a page can take much longer than reading it. */
+  /**
+   * Sends the peers a keep-alive if this event-loop iteration has blocked for too long. It counts the time between
+   * reads too, because using a page can take much longer than reading it.
+   */
   private keepAliveIfDue(silentSinceUs: number): void {
     const { options } = this;
     const { clock, timers } = options.host.ports;

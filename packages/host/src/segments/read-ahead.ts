@@ -3,7 +3,7 @@ import type { SegmentReader } from '@kimberlite/log';
 
 /** Reads in flight. More would delay the log's writes, which share the disk's threads. */
 const readingMax = 8;
-/** Announced reads that wait. Further ones are ignored. */
+/** The most segments that may wait for a background read. Further requests are ignored. */
 const queuedMax = 4_096;
 /**
  * Bytes of segments that are kept for the writes that will need them. The system's page cache still holds the ones that
@@ -22,10 +22,13 @@ export class ReadAhead {
   private readonly read: SegmentReader['read'];
   private readonly queued = new Set<Checksum>();
   private readonly reading = new Set<Checksum>();
-  /** Oldest first. */
+  /** The segments that have been read and are kept in memory, oldest first. */
   private readonly kept = new Map<Checksum, Uint8Array>();
   private keptBytes = 0;
-  /** The reads that have failed. Only a blocking read reports the loss. */
+  /**
+   * The segments whose background read failed. They are not waited for again, so the next use makes a blocking read,
+   * which reports the loss.
+   */
   private readonly failed = new Set<Checksum>();
 
   constructor(read: SegmentReader['read']) {
@@ -40,7 +43,10 @@ export class ReadAhead {
     return this.queued.has(name) || this.reading.has(name);
   }
 
-  /** Queues the read, and returns false if waiting for it would be of no use. */
+  /**
+   * Queues a background read. Returns false if none is pending to wait for: the segment is already in memory, its read
+   * has failed, or the queue is full.
+   */
   request(name: Checksum): boolean {
     if (!this.failed.has(name)) this.add(name);
     return this.isPending(name);
@@ -58,7 +64,10 @@ export class ReadAhead {
     this.keptBytes = 0;
   }
 
-  /** The segment if it has arrived. Otherwise the caller reads it, so it is no longer queued. */
+  /**
+   * Returns the segment if it is in memory. It also removes the name from the queue, because the caller will otherwise
+   * read the segment itself.
+   */
   take(name: Checksum): Uint8Array | undefined {
     this.queued.delete(name);
     return this.kept.get(name);

@@ -10,7 +10,7 @@ export class ProgressReport<State> {
   private readonly isShared: boolean;
   private readonly byPosition = new Map<number, { watches: number[]; altered: number[] }>();
 
-  /** `version` is the connection's. Older clients need a message for each watch. */
+  /** `version` is the connection's protocol version. Older clients need a separate progress message for each watch. */
   constructor(version: number, outlet: WatchOutlet<State>) {
     this.isShared = isInForce('watch-progress', version);
     this.outlet = outlet;

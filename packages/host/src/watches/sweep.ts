@@ -23,7 +23,10 @@ export class Sweep<State> implements WatchHolder<State> {
   private readonly outlet: WatchOutlet<State>;
   private readonly byFilter = new Map<Watch<State>['filter'], Group<State>>();
   private readonly byReader = new Map<ChangeReader<State>, Group<State>>();
-  /** Watches that need their position even without a change: they are new, or were sent part of a position. */
+  /**
+   * Watches whose clients must be sent a position even if no further change matches. Either they are new, or they were
+   * sent changes whose position has not been reported as complete.
+   */
   private readonly unreported = new Set<Watch<State>>();
 
   constructor(place: ChangePlace, routing: ChangeRouting<State>, outlet: WatchOutlet<State>) {
@@ -122,8 +125,9 @@ export class Sweep<State> implements WatchHolder<State> {
     if (isHeldBack ? through < watch.lastSent : more) return 0.1;
     this.unreported.delete(watch);
     if (watch.misfit !== null && !isHeldBack) {
-      // Report no progress for a filter that does not fit its table. The client would conclude that this replica can
-      // serve the watch, and would never give up.
+      // If the filter is invalid for its table's schema, end the watch once it reaches that schema, and report no
+      // progress before. Progress would make the client conclude that this replica can serve the watch, and it would
+      // never give up.
       if (through >= watch.misfit.position) this.outlet.endUnfit(watch, watch.misfit.message);
       return sendWork;
     }

@@ -3,7 +3,10 @@ import type { ChangeFeed, ChangePlace, Working } from '@kimberlite/wire';
 import { Sweep } from './sweep.ts';
 import { comparePlaces, type Watch, type WatchOutlet } from './watch.ts';
 
-/** A watch may always join a sweep that is at most this many positions behind it. */
+/**
+ * A watch may always join a sweep (a scan of changes that many watches share) that is at most this many positions
+ * behind it.
+ */
 const nearPositions = 1_024;
 /** Work to move a watch into a sweep, and to start a sweep's read. */
 const joinWork = 8;
@@ -28,7 +31,7 @@ export class TopicWatches<State> {
   /** The sweeps that may have changes to read, in round-robin order. */
   private readonly awake = new Set<Sweep<State>>();
   private joining: Watch<State>[] = [];
-  /** The joining watches that the current round has taken. */
+  /** The watches that the current round has taken from `joining` and is assigning to sweeps. */
   private placing: Watch<State>[] = [];
   /** The sweep that last reached the end of the topic. */
   private head: Sweep<State> | null = null;
@@ -102,7 +105,8 @@ export class TopicWatches<State> {
   /** Places the joining watches, and advances one sweep by one slice. */
   private *round(state: State): Working<void> {
     const { hasChanges } = this;
-    // Changes that arrive during a pause belong to a later state than this one, so they are left for the next round.
+    // Clear the flag now. Changes that arrive while this generator is suspended are not in `state`, so they must set it
+    // again for the next round.
     this.hasChanges = false;
     if (hasChanges) for (const sweep of this.sweeps) this.awake.add(sweep);
     yield hasChanges ? this.sweeps.size / 16 : 0;

@@ -6,14 +6,17 @@
 import { watchesPerConnectionMax } from '@kimberlite/base';
 import { fitsShare, Share } from '@kimberlite/base/internal';
 
-/** Heap bytes for the filters of one connection. */
+/** The most heap bytes that the filters of one connection may take. */
 const filterBytesMax = 16_777_216;
 /** Heap bytes for all watches: a share of the heap, and at least the minimum. */
 const heapShare = 0.25;
 const totalBytesMin = 268_435_456;
 /** Heap bytes of a watch besides its filter. */
 const watchBytes = 768;
-/** Heap bytes for the conditions of one live call: about 800 keys, or a dozen once half of a limit is used. */
+/**
+ * The most heap bytes for the conditions that describe what one live query has read. `ample` holds about 800 keys.
+ * `scarce` holds a dozen, and applies once the connection or the tenant has used half of its limit.
+ */
 const callFilterBytesMax = { ample: 262_144, scarce: 4_096 } as const;
 
 /** What one connection's watches take. */
@@ -38,7 +41,10 @@ export class WatchMemory {
     return this.sizeProblem(filterBytes, topic, bytes);
   }
 
-  /** Whether watches take less than three quarters of what the visitors of one tenant may. */
+  /**
+   * Whether all watches together take less than 3/16 of the capacity. That is three quarters of the most that the
+   * visitors of one tenant may take (see `visitorProblem`).
+   */
   get hasSpare(): boolean {
     return this.share.used < (3 / 16) * this.share.capacity;
   }

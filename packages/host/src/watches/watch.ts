@@ -21,7 +21,10 @@ export interface Watch<State> {
    */
   status: 'joining' | 'swept' | 'parked' | 'stale' | 'resting' | 'closed';
   sweep: WatchHolder<State> | null;
-  /** Every change up to here has been sent. The watch's sweep may be further. */
+  /**
+   * Every change up to here has been sent. While the watch is in a sweep, this may be out of date, and `sweep.placeOf`
+   * gives the current place.
+   */
   place: ChangePlace;
   /** The last position that the client was sent as complete. */
   reported: number;
@@ -29,7 +32,10 @@ export interface Watch<State> {
   lastSent: number;
   /** The number of messages that the client can still take. For a live call, its set counts them. */
   credit: number;
-  /** The reader's schema version at the last review. */
+  /**
+   * The version of the watched schema when the periodic review last checked it, by which the next review detects a
+   * change.
+   */
   schemaVersion: number;
   /** Set once the filter is invalid for its table. The watch ends when it has reached that position. */
   misfit: { readonly position: number; readonly message: string } | null;
@@ -44,13 +50,16 @@ export interface WatchHolder<State> {
 /** How sweeps reach the clients. */
 export interface WatchOutlet<State> {
   readonly canSend: (watch: Watch<State>) => boolean;
-  /** `through` is null if the body ends inside a position. */
+  /**
+   * Sends a batch of changes, or only a position if `body` is null. `through` is the last complete position, or null if
+   * the batch ends partway through the changes of one command.
+   */
   readonly send: (watch: Watch<State>, body: Uint8Array | null, through: number | null) => void;
-  /** Takes over a watch that has left its sweep. */
+  /** Sets aside a watch whose client cannot take more messages now. The watch has already left its sweep. */
   readonly park: (watch: Watch<State>) => void;
   /** Ends a watch whose filter is invalid for its table. */
   readonly endUnfit: (watch: Watch<State>, message: string) => void;
-  /** Takes over a live call that is in no sweep, and whose result may have changed. */
+  /** Schedules a live query to run again, because its result may have changed. The watch must not be in a sweep. */
   readonly rerun: (watch: Watch<State>) => void;
   readonly lose: (watch: Watch<State>, gone: ChangesGone) => void;
 }
