@@ -31,8 +31,8 @@ import type { ByteMap } from '../storage/pages/byte-map.ts';
 import type { Page } from '../storage/pages/page.ts';
 
 // Finds corrupted memory by hashing it again, slice by slice. Rows, outcomes and changes are checked in the current
-// state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state. Data that is
-// only in segments is left to the scrubber.
+// state, so that a slow pass keeps no old state alive. The schema and the totals must agree with each other, so they
+// are checked in one snapshot. Data that is only on disk is left to the disk scrubber.
 
 export type AuditStep =
   | { readonly type: 'more' }
@@ -226,7 +226,7 @@ function* inSlices(check: (from: string) => Progress): Audit {
 /** Looking up a row's words counts as reading the row this many times. */
 const textIndexPasses = 16;
 
-/** A table's rows and their index entries, as they are now. */
+/** Checks the next slice of a table's rows and their index entries, starting at the key `from`. */
 function checkRows(state: KernelState, key: string, from: string, slice: Slice): Progress {
   const table = state.tables.get(key);
   if (table === undefined) return { problem: null };
@@ -307,7 +307,10 @@ function auditWindow(current: () => KernelState, key: string, slice: Slice): Aud
   });
 }
 
-/** Checks that each chunk in memory hashes from the previous link to its own. Stops at the position where it began. */
+/**
+ * Recomputes the hash chain over each chunk of history that is in memory, and compares it with the chunk's stored hash.
+ * Stops at the position that was current when this audit began.
+ */
 function* auditChangeLog(current: () => KernelState, key: string, slice: Slice): Audit {
   const last = current().position;
   const checkAbove = (position: number): ReturnType<typeof nextResidentCheck> => {

@@ -72,7 +72,10 @@ function answerFrom(
   return ok(answer);
 }
 
-/** Answers a query that has a fixed plan. The page's limit keeps this scan within the limits of the log. */
+/**
+ * Answers a query with a cached plan from `withFixedPlan`. The scan reads only one page of rows, so it cannot exceed
+ * the limits for queries in the log.
+ */
 function* answerPlanned(state: QueryState, source: Source, { prepared, route, work }: PlannedQuery): Steps<Answered> {
   const { table, effort } = source;
   const wanted = prepared.query.with;
@@ -222,7 +225,9 @@ function* answerGroups(
   return answerFrom(state, related, prepared.value, selection, fetch, { route }, plan);
 }
 
-/** With `latestUs` null, the query's `at` is ignored. */
+/**
+ * Runs a query in slices. `latestUs` is an upper bound on the current time; if it is null, the query's `at` is ignored.
+ */
 function* steps(state: QueryState, asked: Query, latestUs: number | null, effort: Effort): Steps<Answered> {
   effort.query = asked;
   tracing.tracer?.queryStarted(effort);
@@ -277,7 +282,7 @@ export function query(state: QueryState, asked: Query, latestUs: number = state.
   return queryWith(new Effort(state.version !== undefined), state, asked, latestUs);
 }
 
-/** Runs a query as from protocol version 2, and leaves its cost in `effort`, also if it fails. */
+/** Runs a query with the executor of protocol version 2 and later. Its cost is left in `effort`, even if it fails. */
 export function queryWith(effort: Effort, state: QueryState, asked: Query, latestUs = state.timestamp): Answered {
   const answered = finish(steps(state, asked, latestUs, effort), effort);
   state.compared?.(effort.bytesRead);
@@ -293,7 +298,10 @@ export const presentSteps = (effort: Effort, state: QueryState, asked: Query): S
 export const queryPresent = (effort: Effort, state: QueryState, asked: Query): Answered =>
   finish(presentSteps(effort, state, asked), effort);
 
-/** The columns of a query's result, before `select` is applied. Those of paths and expressions need the state. */
+/**
+ * The columns of a query's result, before `select` is applied. Columns from reference paths and expressions are
+ * included only if `state` is given.
+ */
 export function answerColumns(own: QueryTable, asked: Query, state?: Tables): readonly Column[] {
   const joined = state && joinedTable(state, own, asked);
   const table = joined?.ok ? joined.value : own;
@@ -313,7 +321,10 @@ interface Computed {
   readonly route: Route;
 }
 
-/** Null: a limit was reached, so the caller must try reading the rows. */
+/**
+ * Computes one aggregate without reading all rows. It returns null if it reaches a limit, and the caller then falls
+ * back to reading them.
+ */
 type Shortcut = () => Steps<Computed | null>;
 
 /** Keeps one column's value in the row that sorts first by it. */
@@ -338,7 +349,7 @@ class Extreme implements Sink {
   }
 }
 
-/** Adds that the fold's column is not null. */
+/** Extends the predicate to require that the aggregate's column is not null. */
 function withValue({ table }: Source, predicate: Predicate, { place }: Fold): Predicate {
   if (place < 0 || !(table.columns[place] as Column).nullable) return predicate;
   return { kind: 'and', parts: [predicate, testOf(place, 'ne', nullPart, null)] };
@@ -398,8 +409,8 @@ function* aggregateDirectly(
 }
 
 /**
- * Whether a system table is built row by row for each query. `$revocations` is not, but released versions count it so
- * in the log.
+ * Whether all rows of a system table count as examined, because the table is built anew for each query. `$revocations`
+ * is not built that way, but a query in the log must still count it as released versions did.
  */
 function countsAsBuilt(name: string, { isInLog }: Effort): boolean {
   return name === '$revocations' ? isInLog : !['$moves', '$releases', '$signOuts', '$issuedIds'].includes(name);

@@ -4,7 +4,9 @@ import type { Effort } from './plan/effort.ts';
 /** What a query has cost so far, and how it finds its rows. It changes until the query has ended. */
 export type QueryTrace = Readonly<Pick<Effort, 'query' | 'route' | 'examined' | 'work'>>;
 
-/** Learns whose work the kernel does. It must not read or change any state. */
+/**
+ * An observer that is told which query, tenant or timer the kernel is working on. It must not read or change any state.
+ */
 export interface Tracer {
   queryStarted(trace: QueryTrace): void;
   /** The timers and expiries that follow are this tenant's. */

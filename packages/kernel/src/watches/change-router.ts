@@ -9,17 +9,20 @@ import { columnsHash } from '../rows/entry-hash.ts';
 import { layoutOf } from '../state/make-table.ts';
 import type { ChangeReading } from './read-changes.ts';
 
-/** Values by place. A row satisfies it if it has all of them. */
+/** A set of conditions `column = value`, by column index. A row must satisfy all of them. */
 type Equalities = ReadonlyMap<number, Comparable>;
 
-/** The most columns in one key. */
+/** The most columns of one filter that `FilterIndex` combines into a lookup key. */
 const keyColumnsMax = 4;
 /** Text is indexed by its length and both its ends, so that a key stays small. */
 const textEndLength = 48;
 
 const anyRow: readonly Equalities[] = [new Map()];
 
-/** Alternatives of which every matching row satisfies at least one. */
+/**
+ * Derives sets of equalities such that every matching row satisfies at least one set. For example, `a in [1, 2]` gives
+ * `{ a: 1 }` and `{ a: 2 }`.
+ */
 function alternativesOf(predicate: Predicate): readonly Equalities[] {
   switch (predicate.kind) {
     case 'test':
@@ -42,7 +45,8 @@ function alternativesOf(predicate: Predicate): readonly Equalities[] {
  * stays proportional to the condition.
  */
 function combine(a: readonly Equalities[], b: readonly Equalities[]): readonly Equalities[] {
-  // Keep only the longer list. It is usually the more selective one, with ids rather than flags or states.
+  // If both sides have several alternatives, keep only the longer list instead of forming every pair. The longer is
+  // usually more selective, with ids rather than flags or states.
   if (a.length > 1 && b.length > 1) return a.length > b.length ? a : b;
   return a.flatMap((left) => b.map((right) => new Map([...left, ...right].slice(0, keyColumnsMax))));
 }
@@ -129,7 +133,7 @@ const compileWork = 8;
 const areSame = (a: readonly Column[], b: readonly Column[] | null): boolean =>
   b !== null && isSameHash(columnsHash(a), columnsHash(b));
 
-/** The readings of one table. */
+/** The watch filters (`ChangeReading`) on one table, indexed by the values that they require. */
 class TableReadings {
   readonly all = new Set<ChangeReading>();
   /** The columns for which `index` is built: those of the changes, and the table's current ones. */
@@ -179,7 +183,10 @@ class TableReadings {
   }
 }
 
-/** Assigns the changes of one tenant to many readings, with work in proportion to the readings that they concern. */
+/**
+ * Distributes a tenant's changes to its watch filters, called readings. The work for a change depends on how many
+ * filters it may match, not on how many exist.
+ */
 export class ChangeRouter {
   private readonly ofAllTables = new Set<ChangeReading>();
   private readonly byTable = new Map<string, TableReadings>();

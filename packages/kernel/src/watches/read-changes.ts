@@ -50,8 +50,9 @@ export interface ChangeSlice {
 }
 
 /**
- * The place from which a reader of `channel` continues: `from`, or the log's floor if the reader has lost nothing below
- * it. A null channel stands for every change.
+ * Where a watch of `channel` (a table, topic or inbox; null for all) continues. That is `from`, or the start of
+ * retained history if none of the changes trimmed since concerned the channel. Returns `gone` if the watch may have
+ * missed changes.
  */
 function resumeAt(
   state: KernelState,
@@ -82,7 +83,8 @@ export function sliceChanges(state: KernelState, tenantId: number, from: ChangeP
   if ('type' in place) return place;
   const log = state.changes.get(tenantKey(tenantId));
   let bytes = 0;
-  // The last change that was taken is read again, for its position.
+  // Skip one change fewer than the reader has taken. Its last change is read again only to learn that change's
+  // position.
   let skipped = Math.max(0, from.taken - 1);
   let last = 0;
   let readsEnd = Number.POSITIVE_INFINITY;
@@ -100,7 +102,8 @@ export function sliceChanges(state: KernelState, tenantId: number, from: ChangeP
     place = { through: last - 1, taken: place.taken + 1 };
     bytes += (change.before?.countedBytes(1) ?? 0) + (change.after?.countedBytes(1) ?? 0);
     bytes += columnsBytes(change, changes.at(-1));
-    // The misses of finding the first change do not count, because every slice may have them.
+    // Start counting cache misses only after the first change. Every slice may have to load data to find its start, and
+    // would otherwise end too early to make much progress.
     if (changes.length === 0) readsEnd = segmentReads.count + sliceMissesMax;
     changes.push(change);
   }
@@ -159,8 +162,9 @@ export class ChangeReading {
     if (slice.type === 'gone') return slice;
     const current = currentColumns(state, slice.changes);
     const changes = slice.changes.filter((change, i) => this.wants(change, current[i])).map(showChange);
-    // Return matching changes first. A replica that lags behind the reader has an older schema, so it must not report
-    // that the filter is invalid.
+    // Report an invalid filter only after all matching changes have been delivered, and only if the reader is at this
+    // replica's position. A replica that lags behind the reader has an older schema, against which a valid filter could
+    // fail.
     const message = changes.length === 0 && slice.next.through === state.position ? this.misfit(state) : null;
     return message === null ? { type: 'changes', changes, next: slice.next } : { type: 'unfit', message };
   }
@@ -170,7 +174,7 @@ export class ChangeReading {
     return resumeAt(state, this.tenantId, this.channel, from);
   }
 
-  /** `current` is the change's entry in `currentColumns`. */
+  /** Whether the change passes this filter. `current` is the columns that its table has now, from `currentColumns`. */
   wants(change: ChangeView, current: readonly Column[] = change.columns): boolean {
     const { table, where } = this;
     if (table === null ? change.table === messagesTable : change.table !== table) return false;
@@ -259,7 +263,10 @@ function columnsBytes({ before, columns }: ChangeView, last: ChangeView | undefi
 
 /** Tests the rows of changes that have the same columns. */
 interface ChangeMatcher {
-  /** Holds for every matching row as it is stored, so an index can use it. */
+  /**
+   * A condition that every matching row satisfies in its stored form, before any conversion. `FilterIndex` uses it to
+   * find candidate filters.
+   */
   readonly predicate: Predicate;
   /** The work per row beyond that of a simple condition. */
   readonly extraWork: number;
@@ -277,9 +284,10 @@ function cellNow(earlier: Layout, now: Layout, row: StoredRow, place: number): C
 }
 
 /**
- * Matches rows of the layout `earlier`. A filter that is valid for it keeps that meaning, even if other columns have
- * taken its names since. It is applied to the layout `now` otherwise, and in addition if one of its columns has a new
- * type. Returns null if the filter is valid for neither.
+ * Builds a filter's test for rows that were stored with the columns `earlier`, in a table that now has the columns
+ * `now`. If the filter compiles against `earlier`, it keeps that meaning, even if other columns have since taken its
+ * names. If it does not, rows are converted to `now` and tested that way. Both tests are tried if a column that the
+ * filter reads has changed its type. Returns null if the filter compiles against neither.
  */
 function changeMatcher<L extends Layout>(
   earlier: L,

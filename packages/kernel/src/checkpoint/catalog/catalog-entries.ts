@@ -22,7 +22,10 @@ interface Entities {
   readonly alteration: Alteration;
   readonly projection: ProjectionState;
   readonly window: IdempotencyWindow;
-  /** Present only if the window has shares, so that a window without them is stored as under protocol version 5. */
+  /**
+   * The callers' shares of an idempotency window. This entry exists only if there are any, so that other windows are
+   * stored as under protocol version 5.
+   */
   readonly shares: KeyShares;
   readonly log: ChangeLog;
   readonly revocation: Revocation;

@@ -10,11 +10,11 @@ import {
 } from '@kimberlite/base';
 import { recordBytesMax } from '@kimberlite/language';
 
-// Stores the catalog's bytes as a tree of segments. Each payload starts with its type. All are linked as branches, in
-// order.
+// Stores the catalog's bytes as a tree of segments. Each segment's payload starts with one of the types below. A
+// directory lists its child segments, in order, in the `branches` of its links.
 
 const types = {
-  /** Ends a sequence of whole entries, and links to the roots of their maps. */
+  /** The last or only segment of a sequence of catalog entries. It links to the roots of those entries' maps. */
   entries: 0,
   /** Bytes of entries that continue in the next segment. */
   partial: 1,

@@ -94,7 +94,7 @@ const readTable: ReadEntry = (into, key, reader) => {
   if (!readRows(table, reader)) return false;
   table.expiries = reader.map(table.expiries);
   into.digest.add(table.digest);
-  // The rows of a move's tables are outside the budget.
+  // Do not count the rows of tenant 0, whose tables for moves and releases are outside the budget.
   if (table.tenantId !== 0) count(into, table.tenantId, table.rowBytes, table.rows.size);
   if (table.expiries.size === 0) return firstExpiry === null;
   if (!isNatural(firstExpiry) || table.expiries.size > table.rows.size) return false;

@@ -13,9 +13,10 @@ import { describeEntry, type Entry, mapsOf, sectionsOf } from './catalog-entries
 import { pieceBytes, storeRoot, storeSequence } from './catalog-tree.ts';
 import { encodeHeader, EntryWriter, type StoredEntry } from './entry-writer.ts';
 
-// A changed entity is always a new object, so an unchanged section of entries is recognised without encoding it.
+// Catalog entries are stored in groups called sections. Changing a table, index or other entity always creates a new
+// object, so object identity shows that a section is unchanged and need not be encoded again.
 
-/** Unchanged entries that take about a millisecond. */
+/** Storing yields after passing this many catalog entries, which takes about a millisecond if they are unchanged. */
 const sliceEntries = 512;
 
 interface CatalogSection {
@@ -27,7 +28,10 @@ export interface StoredKernelState {
   readonly root: Checksum;
   /** Describes any damage that was found in memory. If it is set, the stored root cannot be opened. */
   readonly damage?: string;
-  /** Lets the descendants of the stored state read from its segments. The source must have them all. */
+  /**
+   * Lets the states that follow from the stored one load their data from this checkpoint's segments. Call it only once
+   * all those segments can be read.
+   */
   adopt(current: () => KernelState): Generator<undefined, void, undefined>;
 }
 
@@ -56,14 +60,18 @@ export class StateStore {
    * maps alive.
    */
   private readonly lastSections = new WeakMap<object, CatalogSection>();
-  /** The sections of the checkpoint that was adopted last. The source has their segments. */
+  /** The sections of the latest checkpoint on which `adopt` was called. Their segments are already stored. */
   private adoptedSections: ReadonlySet<CatalogSection> = new Set();
 
   constructor(cache: PageCache) {
     this.cache = cache;
   }
 
-  /** Equal states give equal roots. Most segments of the checkpoint that the state last adopted are omitted. */
+  /**
+   * Yields the segments of a checkpoint of `state`, omitting most that the previous checkpoint has already stored.
+   * Equal states give equal roots. `isCompared` means that replicas compare their checkpoints, so records need not be
+   * checked here.
+   */
   *store(state: KernelState, isCompared = false): SegmentSteps<StoredKernelState> {
     const { hasher } = this.cache;
     const progress: Progress = { writer: new EntryWriter(), sections: new Set(), data: [] };
@@ -118,11 +126,11 @@ export class StateStore {
   }
 }
 
-// Opening a state hashes no record, so one that was damaged in memory would stay for good under its segment's valid
-// checksum. Records are therefore compared with their hashes or checksums as they are stored, unless the replicas
-// compare their checkpoints.
+// Each record is checked against its hash or checksum as it is stored. A record that is corrupt in memory would
+// otherwise be written into a segment with a valid checksum, and loading would never notice. The check is skipped if
+// replicas compare their checkpoints, which reveals such damage too.
 
-/** One short step of adopting a checkpoint. */
+/** One short step of switching the live state over to the segments of a newly stored checkpoint. */
 type Adoption = () => void;
 
 function outcomeCheck(tenantId: number): CheckRecord {

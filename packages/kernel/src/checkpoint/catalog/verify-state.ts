@@ -18,8 +18,9 @@ import type { ByteMap } from '../../storage/pages/byte-map.ts';
 import { matchesChecksum } from '../../storage/pages/record-checksum.ts';
 import { describeEntry, entriesOf, type Entry } from './catalog-entries.ts';
 
-// Opening a state checks its catalog against its hash. This checks the data against the catalog. Each map is read once
-// and in order: a derived one is compared with its source by a sum of hashes, because lookups would miss the cache.
+// Verifies a state's data against its catalog; `openState` verifies only the catalog. Each map is read once, in key
+// order. A derived map, such as an index, is compared with its source by summing the hashes of the expected entries,
+// because looking up each entry would miss the cache.
 
 /** Returns whether the data is intact. The cache may be trimmed at each yield. */
 type Check = Generator<undefined, boolean, undefined>;
@@ -141,7 +142,10 @@ function* checkTable(state: KernelState, table: TableState): Check {
   return timer === undefined || state.timers.get(timer) === table.key;
 }
 
-/** `expected` has the records of the shares' outcomes. */
+/**
+ * Verifies the per-caller records of an idempotency window. `expected` already holds the record that each outcome
+ * should have in its caller's share.
+ */
 function* checkShares(shares: KeyShares, expected: ExpectedEntries): Check {
   let { keys, excessBytes } = shares;
   const isRead = yield* checkDerived(shares.records, (key, value) => {

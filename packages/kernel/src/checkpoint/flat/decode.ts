@@ -39,7 +39,9 @@ type Members = Readonly<Record<string, Plain | undefined>>;
 
 const one = new Digest();
 
-/** Any record but a row takes the generic decoder, which costs as much as several rows. */
+/**
+ * Decoding a record other than a row counts as this many entries of work, because it uses the slower generic decoder.
+ */
 const entriesOfEntity = 4;
 
 const isWhole = (value: Plain | undefined): value is number => isNatural(value);
@@ -267,7 +269,8 @@ export function readVersion1Outcome(tenantId: number, position: number, value: P
   const idKey = utf8Key(idempotencyId);
   if (idKey.length > idempotencyIdBytesMax || !isRecord(outcome) || typeof outcome['ok'] !== 'boolean')
     return undefined;
-  // Only the kernel writes outcomes, and only their `ok` field is read without a check.
+  // The cast is safe, because only the kernel writes outcomes, and the one field that is read without a check, `ok`,
+  // was checked above.
   const stored = outcome as unknown as Outcome;
   return buildOutcome(
     tenantId,

@@ -58,8 +58,9 @@ function visitSlice(map: ByteMap<unknown>, from: string, take: VisitRecord): str
 }
 
 /**
- * Newer states may be written during any pause. Each slice first undoes those writes, and a bounded part of any
- * backlog, so the visit always advances and never stalls the caller.
+ * Visits a map's records in slices. Commands may write to the map during each pause, and reading this older version
+ * means undoing those writes. Each slice undoes the writes since the last one plus a bounded part of any backlog, so
+ * the visit always catches up and never blocks for long.
  */
 function* visitRecords(map: ByteMap<unknown>, take: VisitRecord): Generator<undefined, undefined> {
   let from: string | null = map.size === 0 ? null : '';
@@ -105,7 +106,8 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
   for (const table = state.tables.ascend(); table.key !== undefined; table.next()) {
     yield* visitRecords(table.value.rows, visitor.rows(table.value));
     passed += 1;
-    // Tables without rows write nothing, and there may be a million of them.
+    // Also yield by the number of tables. Empty tables never make the visitor ask for a pause, and there may be a
+    // million of them.
     if (passed % tablesPerChunkMax === 0) yield;
   }
   for (const window = state.idempotency.ascend(); window.key !== undefined; window.next()) {
@@ -191,8 +193,8 @@ class Encoder implements EntryVisitor {
  * Lazily encodes the state as canonical chunks for `decode`. Later commands can run while a checkpoint is written. A
  * chunk has at most `chunkBytes` plus one record, and may be short or empty.
  *
- * A reader that passes true to `next` only borrows the chunk, until its following call. Copies would be garbage of the
- * state's size.
+ * A reader that passes true to `next` only borrows the chunk, until its following call. That avoids copying every
+ * chunk, which would create as much garbage as the state is large.
  */
 export function* encodeChunks(state: KernelState): Generator<Uint8Array, undefined, boolean | undefined> {
   const encoder = new Encoder();
@@ -251,7 +253,8 @@ export function recomputeStateHash(state: KernelState): string {
       const relinker = new Relinker(tenantId, floorLink);
       const { link } = relinker;
       add(link);
-      // The newest link of the hash chain covers all earlier changes.
+      // For each change, replace the previous link of the hash chain in the sum. Only the newest link counts, because
+      // it covers all earlier changes.
       return (shapes, data, at) => {
         sum.subtract(link);
         relinker.change(shapes, data, at);

@@ -18,7 +18,10 @@ import { type Edit, newEdit, OrderedMap } from '../../storage/collections/ordere
 /** The table whose rows are being read, with the state that each of its rows updates. */
 export interface CurrentTable {
   readonly table: TableState;
-  /** Undefined for a table of a move, whose rows are not counted. */
+  /**
+   * The tenant against which the rows are counted. Undefined for a table of tenant 0, such as a move's, whose rows are
+   * outside the budget.
+   */
   readonly tenant: TenantState | undefined;
   readonly indexes: readonly IndexState[];
   readonly projections: readonly ProjectionState[];
@@ -51,7 +54,7 @@ export interface PartialState {
   readonly digest: Digest;
   /** The tables that have constraints, in order. */
   readonly constrained: TableState[];
-  /** Rows come table by table. */
+  /** The table whose rows are being read. All rows of one table are consecutive. */
   current: CurrentTable | undefined;
   /** The change log that is being read. */
   reading: ChangeLogReader | undefined;

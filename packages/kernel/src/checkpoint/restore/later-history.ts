@@ -16,15 +16,15 @@ interface Seen {
 const incarnationOf = ({ key, created }: Pick<TableState, 'key' | 'created'>): string => `${key}/${created}`;
 
 /**
- * What a cluster has issued and revoked, collected from its states after a restore's target. The last state is not
- * enough, because it lacks the tables and tenants that were deleted. All of it is in memory, so it outlasts the files
- * of those states.
+ * Collects the ids that a cluster issued, and the tokens that it revoked, after the point to which it is being
+ * restored. It takes them from several later states, because the last one lacks deleted tables and tenants. Everything
+ * is copied into memory, so it stays available after those states' files are gone.
  */
 export class LaterHistory {
   /** The latest state that was noted in full, and its protocol version. */
   end: (Pick<KernelState, 'position' | 'revocations'> & { readonly version: number }) | undefined;
   readonly tenants = new Map<number, Seen>();
-  /** By `incarnationOf`. */
+  /** The highest generated id of each table, keyed by `incarnationOf`. */
   readonly lastIds = new Map<string, Seen & { readonly lastId: number }>();
   /** The keys of better-auth's sessions and links, by `incarnationOf` their table. */
   readonly signIns = new Map<string, Seen & { readonly keys: ReadonlySet<string> }>();

@@ -20,7 +20,8 @@ export function withLaterRevocations(
   let count = 0;
   for (const at = later.entries.ascend(); at.key !== undefined; at.next()) {
     if (at.value.version <= state.position) continue;
-    // No version may be above the state's position.
+    // Give the entry the restored state's position as its version. Its original version is later than that position,
+    // which a state does not allow.
     putRevocation(into, state.position, at.value.cells);
     count += 1;
   }

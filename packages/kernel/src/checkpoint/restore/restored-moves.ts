@@ -5,7 +5,8 @@ import { removeMove } from '../../draft/move-record.ts';
 import { dropMoveTables, leavingTenants } from '../../schema/move-tables.ts';
 import type { KernelState, MoveRecord } from '../../state/state.ts';
 
-// A backup does not know how its unfinished moves have ended.
+// Handles the tenant moves that were in progress when a backup was taken. The backup cannot show whether they later
+// finished.
 
 function recordsOf({ moves }: KernelState): MoveRecord[] {
   const records: MoveRecord[] = [];
@@ -25,8 +26,8 @@ export function withLeavingFrozen(state: KernelState): KernelState {
 }
 
 /**
- * Removes all records of moves from a scratch copy, which must not send its clients to a real cluster. The copy then
- * serves each tenant that it holds in full.
+ * Removes all records of moves from a restored copy that is only for testing, which must not send its clients to a real
+ * cluster. The copy then serves each tenant that it holds in full.
  */
 export function withoutMoves(state: KernelState): KernelState {
   if (state.moves.size === 0) return state;

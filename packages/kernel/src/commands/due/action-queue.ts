@@ -7,7 +7,7 @@ import { textKey } from './action-rows.ts';
 
 // What the dispatcher and the metrics read of the lists of actions. No cost grows with the length of a list.
 
-/** The names of one tenant's ready actions that a report looks at. */
+/** The most action names that `readyActions` returns for one tenant. */
 const reportedNamesMax = 256;
 
 type Entry = readonly [action: string, since: number, runId: string];

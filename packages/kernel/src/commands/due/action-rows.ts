@@ -28,7 +28,10 @@ export type ActionRow = {
   readonly startedAt: number;
   readonly dueAt: number | null;
   readonly lastError: string | null;
-  /** Identifies the attempt whose end has not been recorded. It outlasts the lease, so that a late end still counts. */
+  /**
+   * Identifies the current attempt until its result is recorded. It is kept after the attempt's lease expires, so that
+   * a late result is still accepted.
+   */
   readonly holder: string | null;
   readonly caller: ActionCaller;
   readonly input: string;
@@ -38,7 +41,10 @@ export interface StartedAction {
   readonly tenantId: number;
   readonly key: string;
   readonly version: number;
-  /** The end of its wait, of its lease, or of its time as a failed action. Undefined while it is ready. */
+  /**
+   * The action's next deadline: when it may start if pending, when its lease ends if running, or when it is removed if
+   * failed. Undefined while it is ready to run.
+   */
   readonly expiresAt: number | undefined;
   readonly row: ActionRow;
 }
@@ -59,7 +65,10 @@ export const findAction = (state: Tables, tenantId: number, runId: string): Star
 
 type Listed = Pick<StartedAction, 'tenantId' | 'expiresAt' | 'row'>;
 
-/** Undefined for an action that is in no list, because it waits or runs. */
+/**
+ * The action's entry in `$readyActions` or `$failedActions`. Undefined if it is in neither, because it is running or
+ * not yet due.
+ */
 function entryOf({ expiresAt, row: { state, action, dueAt, startedAt, runId } }: Listed) {
   if (state !== 'failed' && expiresAt !== undefined) return undefined;
   const since = dueAt ?? startedAt;

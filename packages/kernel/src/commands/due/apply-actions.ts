@@ -72,7 +72,10 @@ function addAction(draft: Draft, tenantId: number, row: ActionRow): Failure {
   return failure;
 }
 
-/** After a rejection, the caller must roll back the draft, which may have gained the table. */
+/**
+ * Adds a row to `$actions`. After a rejection the caller must roll back the draft, because that table may already have
+ * been created.
+ */
 export function applyStartAction(draft: Draft, command: StartAction): Failure {
   assert(draft.canUndoWrites, 'starting an action can be undone');
   const { tenantId } = command;
@@ -81,7 +84,8 @@ export function applyStartAction(draft: Draft, command: StartAction): Failure {
   const exists = command.runId !== undefined && findAction(draft, tenantId, runId) !== undefined;
   const failure = exists ? undefined : addAction(draft, tenantId, firstRow(draft, command, runId));
   if (failure !== undefined) return failure;
-  // A stored outcome outlives its tenant, so it must not repeat an id that the client has chosen.
+  // Return the run id only if the cluster generated it. An id that the client chose may be tenant data, and the stored
+  // outcome is kept even after the tenant is deleted.
   draft.context.result = command.runId === undefined ? { runId } : { skipped: exists };
   return undefined;
 }

@@ -41,9 +41,9 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
 }
 
 /**
- * The origin that a timer keeps when it is set again, if any. Setting a timer again with the same work and due time, as
- * an application may at each start, does not make it new work. A backup may hold the earlier one, so both need the same
- * origin.
+ * The old timer's origin if the new timer should keep it, or else undefined. The origin determines the ids of the
+ * actions that a timer starts (see `run-ids.ts`). It is kept if the timer is set again with the same work and due time,
+ * as an application may do at each start. A backup that holds the earlier timer then gives the same ids.
  */
 function keptOrigin(draft: Draft, old: TimerRow | undefined, dueAt: number, work: Uint8Array): string | undefined {
   if (!draft.rules.hasStableRunIds || old?.dueAt !== dueAt || old.transaction === null) return undefined;
@@ -63,7 +63,8 @@ function firstRow(
 ): TimerRow {
   const { timer, everyMs = null, failed } = command;
   const isCron = command.call?.cron !== undefined;
-  // The due times of a cron schedule do not depend on when it was set.
+  // A cron timer's origin has the base 0 instead of its first due time, because its due times are the same whenever it
+  // was set.
   const origin =
     keptOrigin(draft, old, dueAt, work) ?? (command.origin && completeOrigin(command.origin, isCron ? 0 : dueAt));
   const failure = failed && finalFailure(failed.dueAt, failed.error, failed.part);
@@ -81,13 +82,16 @@ function firstRow(
   };
   if (failed === undefined) return row;
   const ran = { ...row, runs: 1, failures: 1, lastError: failed.error, lastErrorPart: failed.part ?? null };
-  // If a failed timer has no further due time, an export writes the failed one as its `dueAt`. Such a timer must not
-  // run again.
+  // This Schedule imports a failed timer. If the timer had no further due time, the export gave the failed due time as
+  // `dueAt`, and the timer must not run again.
   const continues = (isCron || everyMs !== null) && dueAt !== failed.dueAt;
   return continues ? ran : { ...ran, state: 'failed', dueAt: null };
 }
 
-/** After a rejection, the caller must roll back the draft, which may have gained the table. */
+/**
+ * Sets a timer in `$timers`. After a rejection the caller must roll back the draft, because that table may already have
+ * been created.
+ */
 export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Failure {
   assert(draft.canUndoWrites, 'setting a timer can be undone');
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
@@ -116,7 +120,8 @@ export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Fa
   const dueAt = at ?? timestamp + (afterMs ?? everyMs ?? 0) * 1000;
   const first = firstRow(draft, command, dueAt, transaction, old);
   const row = parseFields(timersTable, first);
-  // Timers that keep scheduling each other for the past would otherwise stay ahead of all others.
+  // A timer that is set by a running timer is queued no earlier than now. Timers that keep scheduling each other for
+  // the past would otherwise stay ahead of all others.
   const runsAt = runningTimer === undefined ? dueAt : Math.max(dueAt, timestamp);
   const expiresAt = first.state === 'failed' ? timestamp + failedTimerKeptMs * 1000 : runsAt;
   const replaced = findRetry(draft, tenantId, old);

@@ -17,8 +17,8 @@ import { notesOf, type TimerFailure, withNotes } from '../../rows/timer-notes.ts
 import { findRetry, leaveQueue } from './timer-retries.ts';
 import { callOf, readTimer, timerKey, type TimerRow } from './timer-row.ts';
 
-// A failure is a note in the timer's own row, and a count in its tenant. It adds no row, because a full quota of rows
-// may be its cause.
+// A timer's failure is recorded in the timer's own row, and counted in its tenant. It gets no row of its own, because
+// the timer may have failed for exceeding the row quota.
 
 /**
  * The wait before a failed mutation is tried again is half the time since its first failure, from a second to a quarter
@@ -53,8 +53,8 @@ export function countFailure(
   if (tenant === undefined || !draft.rules.keepsFailedTimers) return;
   const change = (status: TimerFailure['status']): number =>
     Number(after?.status === status) - Number(before?.status === status);
-  // Make the running mutation, if any, be logged as commands. Logged changes hold only rows, and would lose these
-  // counts.
+  // If a mutation is running, have it logged as its commands instead of its changed rows. The counts are not rows, so
+  // replicas would otherwise miss this update.
   draft.context.mutationWriter?.abandon();
   changeTenant(draft, tenantId, {
     failedTimers: tenant.failedTimers + change('failed'),

@@ -11,10 +11,14 @@ import { emptyEntries } from '../../storage/pages/entry-map.ts';
 // at a new position.
 
 /**
- * How long a hold outlasts its last read, in microseconds of cluster time. It keeps replaced rows in memory meanwhile.
+ * How long a held snapshot of `$timers` is kept after its last read, in microseconds of cluster time. Until then it
+ * keeps replaced rows in memory.
  */
 const idleUsMax = 30_000_000;
-/** The interval between searches for idle holds, so that a request does not pay for their number. */
+/**
+ * The interval between sweeps that release idle snapshots. Sweeping on every request would cost time for each held
+ * snapshot.
+ */
 const sweepUs = 1_000_000;
 /** The most holds per scope, which is one tenant or all tenants. Starting another ends the scope's oldest hold. */
 const holdsPerScopeMax = 8;
@@ -22,7 +26,8 @@ const holdsPerScopeMax = 8;
 const extraBytesMaxDefault = 64 * 2 ** 20;
 
 /**
- * The query that starts a hold at the position of its answer. The hold has every tenant that the caller's token covers.
+ * The query that makes a node keep a snapshot (a hold) of the timers at the position of its answer. The snapshot
+ * includes every tenant that the caller's token covers.
  */
 export const holdTimersQuery = (tenantId: number): Query => ({
   tenantId,
@@ -89,7 +94,8 @@ export class HeldTimers {
   }
 
   /**
-   * Ends the hold behind a result of `stateFor` that has lost a segment. No checkpoint may have that segment any more.
+   * Releases the snapshot that `stateFor` returned as this state, after a read of it found a segment missing. The
+   * segment may be in no checkpoint any more, and so beyond repair.
    */
   abandon({ tables }: QueryState): void {
     this.holds = this.holds.filter((hold) => hold.tables !== tables);
@@ -129,7 +135,7 @@ export class HeldTimers {
 
   /** Ends the holds that are no longer read. Call it with the time of each request that is applied. */
   expire(nowUs: number): void {
-    // Time goes back if the replica rebuilds its state from the log.
+    // Compare the absolute difference, because time goes back if the replica rebuilds its state from the log.
     if (this.holds.length === 0 || Math.abs(nowUs - this.sweptUs) < sweepUs) return;
     this.sweptUs = nowUs;
     for (const hold of this.holds) hold.readUs ??= nowUs;

@@ -1,12 +1,13 @@
 import type { Transaction } from '@kimberlite/language';
 import { Digest, PackedWriter, zeroDigest } from '@kimberlite/language/packed';
 
-// A restored cluster runs a timer again at another time and position. So that a provider recognises the repeated
-// action, its id follows only from what the backup holds: the timer's origin and its due time.
+// After a restore from a backup, a timer may run a second time, at another time and position. The actions that it
+// starts must then get the same run ids, so that an external service can recognise the repeat. The ids therefore depend
+// only on the timer's due time and its origin, which identifies the timer.
 //
-// An origin is `ID@BASE`, and due times count from BASE. A timer that a client has set needs to store none: its name
-// and `scheduledAt` identify it. One that other due work has set gets new times when that work runs again. Its ID
-// therefore comes from that work, and its BASE is its first due time.
+// An origin is `ID@BASE`, and due times are counted from BASE. A timer that a client has set stores no origin, because
+// its name and `scheduledAt` identify it. A timer that another timer or an action has set gets new times when that
+// creator runs again. Its ID is therefore derived from the creator, and its BASE is its own first due time.
 
 const input = new PackedWriter(256);
 const hash = new Digest();
@@ -27,7 +28,7 @@ interface DueTime {
 export const defaultOrigin = ({ timer, scheduledAt }: Pick<DueTime, 'timer' | 'scheduledAt'>): string =>
   `${hashOf(timer, scheduledAt)}@0`;
 
-/** Adds the base to a Schedule's `origin`, unless an export has written it. */
+/** Completes a Schedule's `origin` to the form `ID@BASE`. An origin that comes from an export already has its base. */
 export const completeOrigin = (origin: string, base: number): string =>
   origin.includes('@') ? origin : `${origin}@${base}`;
 

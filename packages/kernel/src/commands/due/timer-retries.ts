@@ -13,7 +13,7 @@ import { callOf, readTimer, timerKey, type TimerRow } from './timer-row.ts';
 
 // A timer whose mutation is missing or was terminated waits in a queue for that mutation. Only the first of a queue is
 // tried again, so the cost of an outage does not grow with the number of timers. When it leaves the queue, the next one
-// is due at once. Each of the others has the end of its retries as its expiry, and gets a last try then.
+// is due at once. A timer that never reaches the front still gets one last try when its retry period ends.
 
 /** Why a run is worth another try. */
 export type RetryCause = keyof typeof timerRetries.backoffUsMax;
@@ -53,7 +53,7 @@ export function findRetry(draft: Draft, tenantId: number, timer: TimerRow | unde
   return at(timer.dueAt) ?? at(timer.lastRunAt);
 }
 
-/** The end of the retries, if the run that has just failed is not the last. */
+/** When the timer's retry period ends, or undefined if it has already ended, so that this failure is final. */
 export function retriedUntil({ timestamp }: Draft, retry: Retry | undefined): number | undefined {
   const until = (retry?.since ?? timestamp) + timerRetries.forUs;
   return timestamp < until ? until : undefined;
@@ -78,13 +78,14 @@ function wakeFirst(
   if (timers === undefined || first?.function !== name) return;
   const rowKey = timerKey(first.timer);
   const row = readTimer(timers, rowKey);
-  // Only damaged memory leaves an entry without its timer, and the comparison with the peers finds that.
+  // A queued timer's row can be missing only if memory is corrupt. Ignore it here; comparing state with the other
+  // replicas detects that.
   if (row === undefined) return;
   const at = timeOf(first, row);
   if (at < (timers.rows.get(rowKey)?.expiresAt ?? 0)) postponeExpiry(draft, timers, rowKey, at);
 }
 
-/** Takes a timer out of its queue. The next one goes back to its place among the tenant's due timers. */
+/** Removes a timer from its retry queue. The queue's new first timer becomes due again at its original due time. */
 export function leaveQueue(draft: Draft, tenantId: number, retry: Retry): void {
   spend(draft, timerWork.timer);
   remove(draft, tenantId, retry);
@@ -101,8 +102,9 @@ export interface FailedAttempt {
 }
 
 /**
- * Puts a timer into its queue, in place of its entry `before`. Timers of a missing mutation keep the order of their due
- * times. A terminated one goes to the back, because its own input may be the reason.
+ * Puts a timer into its mutation's retry queue, replacing its entry `before`. If the mutation is missing, timers stay
+ * in the order of their due times. A timer whose run was terminated goes to the back, because its own input may be the
+ * cause.
  */
 export function joinQueue(draft: Draft, failed: FailedAttempt, before: Retry | undefined): void {
   const { tenantId, timer, dueAt, name, cause } = failed;
@@ -127,7 +129,10 @@ export interface RetryingTimers {
   readonly example: { readonly tenantId: number; readonly function: string };
 }
 
-/** The function of the first row in each version of a table of retries, so that polling reads nothing from the disk. */
+/**
+ * Caches the function name in the first row of each version of `$retries`, so that repeated calls of `retryingTimers`
+ * read nothing from disk.
+ */
 const firstFunctions = new WeakMap<object, string | undefined>();
 
 /**

@@ -35,7 +35,10 @@ import { isError } from './write-row.ts';
 
 type Failure = KernelError | undefined;
 
-/** Rows of a command that may use the op's reserve of work, such as a job claim. */
+/**
+ * A command for at most this many rows, such as claiming a job, counts as small. It may still run when the op has too
+ * little work left for larger ones (see `workProblem`).
+ */
 const smallRowsMax = 100;
 
 /**
@@ -122,7 +125,10 @@ function changeMatches(draft: Draft, found: TableState, command: UpdateWhere<Pac
   return undefined;
 }
 
-/** A row that does not fit into the reply is left for the next command, provided that this one made progress. */
+/**
+ * Whether the command should stop and succeed because the next row does not fit into the reply. It does so only if it
+ * has already changed a row; the client's next command handles the rest.
+ */
 const endsEarly = (returned: ReturnedRows | null, count: number): boolean => returned?.isFull === true && count > 0;
 
 /** After a rejection, the caller must roll back the draft. */

@@ -10,7 +10,7 @@ import { RowRecord } from '../../rows/row-record.ts';
 import { storeChange } from './record-change.ts';
 
 const record = new RowRecord();
-/** The seed of the hashes of the latest tenant's messages. */
+/** Caches the seed for hashing messages, for the tenant that most recently sent one. */
 let seeded = { tenantId: 0, seed: new Digest() };
 
 /** Appends a message to the tenant's change log. The effect wakes its readers, which read it from there. */
@@ -37,7 +37,9 @@ export function messageSeed(tenantId: number): Digest {
   return seeded.seed;
 }
 
-/** Stores a sealed row of a topic, an inbox and a message. */
+/**
+ * Adds a message to the tenant's history. `after` is a finished row with the columns `topic`, `inbox` and `message`.
+ */
 export function storeMessage(draft: Draft, tenantId: number, after: RowView, afterHash: Digest): void {
   const { position } = draft;
   const inbox = after.cell(1);

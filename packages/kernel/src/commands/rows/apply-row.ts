@@ -125,7 +125,7 @@ class CheckedAssignments {
     operation.operand = operand;
   }
 
-  /** Completes `cells` for this row. */
+  /** Applies the `add`, `min` and `max` operations to this row's values, and stores the results in `cells`. */
   applyTo(table: TableState, row: StoredRow): Failure {
     for (let i = 0; i < this.count; i++) {
       const operation = this.operations[i] as Operation;
@@ -186,7 +186,10 @@ function writeAndReturn(
   return returned?.add(draft, table, record.view()) ?? writeRow(draft, table, key, old);
 }
 
-/** The stored row with the key of this one. If the key is invalid or incomplete, inserting the row reports that. */
+/**
+ * The existing row that a merging Upsert of `row` would update. An invalid or incomplete key also gives undefined; the
+ * insert that follows reports the error.
+ */
 function findMerged(table: TableState, row: PackedFields, found: FoundRows | null): Existing | undefined {
   const key = keyCells.keyOf(table, row, 0, true);
   return typeof key === 'string' && key.length <= keyBytesMax ? findExisting(table, key, found) : undefined;
@@ -209,7 +212,10 @@ function mergeRow(
   return failure;
 }
 
-/** Writes a whole row. Only an Upsert may replace one, and sets the result. */
+/**
+ * Writes a whole row. Only an Upsert may replace an existing row, and only for an Upsert does this set the command's
+ * result.
+ */
 export function insertRow(
   draft: Draft,
   table: TableState,
@@ -343,9 +349,9 @@ export function isRowWrite(command: { readonly type: string }): command is RowWr
 }
 
 /**
- * Writes one row, or returns the rejection and changes nothing. `fields` is the row or its key, and `changes` is an
- * Update's `set` or an Increment's `add`. They take the place of those in `form`, so that the calls of a handler can
- * share one form.
+ * Writes one row, or returns the rejection and changes nothing. `form` is the command, but its values are passed
+ * separately, so that a handler's calls can reuse one command object: `fields` is the row or its key, and `changes` is
+ * an Update's `set` or an Increment's `add`.
  */
 export function applyRow(
   draft: Draft,

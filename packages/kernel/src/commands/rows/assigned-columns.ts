@@ -13,8 +13,8 @@ import { columnNames } from '../../rows/columns.ts';
 import type { TableState } from '../../state/state.ts';
 import type { RowCells } from './row-cells.ts';
 
-// The search of an UpdateWhere computes the values of its `assign`, so they all see the rows as they were before the
-// command.
+// The expressions in an UpdateWhere's `assign` are evaluated as computed columns of the query that finds its rows.
+// Every expression therefore sees the rows as they were before the command.
 
 interface Target {
   /** The computed column with the new value, and its type. */
@@ -30,7 +30,7 @@ const nameFor = (column: string): string => `new ${column}`;
 export const newValues = (assign: Computed = {}): Computed =>
   Object.fromEntries(Object.entries(assign).map(([column, expression]) => [nameFor(column), expression]));
 
-/** Finds every mistake that does not depend on a row. */
+/** Resolves the columns that `assign` sets, and reports every error that does not depend on a row's values. */
 export function assignedColumns(
   state: Tables,
   table: TableState,

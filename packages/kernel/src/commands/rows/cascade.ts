@@ -133,7 +133,10 @@ export function unlinkRow(
   return setColumns(draft, child, { key, old }, Object.fromEntries(nulls), old.expiresAt);
 }
 
-/** Enough for `cascadeRowsMax` rows of a kilobyte, with several indexes and references to them. */
+/**
+ * The most work that deleting one row may cause through cascades. It is enough for `cascadeRowsMax` rows of a kilobyte,
+ * each with several indexes and references.
+ */
 const cascadeWorkMax = 2 * bulkWorkMax;
 
 function tooLarge([first]: readonly Removed[]): KernelError {

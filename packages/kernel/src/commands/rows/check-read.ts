@@ -11,11 +11,11 @@ import { conflict } from '../../rejections/reject-call.ts';
 import { spendOnSearch } from './apply-bulk.ts';
 import { checkedKey } from './apply-row.ts';
 
-// A transaction's reads are repeated at its position. If each gives the same result, the transaction is equal to one
-// that ran there, whatever happened in between. That covers rows that have entered a query's range, and needs no
-// history.
+// A transaction lists the reads that it was based on, and they are repeated when it is applied. If each gives the same
+// result, the transaction is as if it had run entirely at this position, whatever was written in between. This also
+// detects rows that have entered a query's range, and needs no history.
 
-/** Hashing a row up to this size costs no more than finding it. */
+/** Reading a row up to this size is not charged as work, because hashing it costs no more than finding it. */
 const smallRowBytes = 1_024;
 
 export const isSmallRow = (row: RowView): boolean => row.to - row.cellsAt <= smallRowBytes;

@@ -11,7 +11,10 @@ import { addEntry } from '../../storage/pages/entry-map.ts';
 
 // What the write of one row changes in its table's indexes, other than text indexes.
 
-/** A side is null if there is no row, or if the index's build has not reached it. */
+/**
+ * How a write changes one index. `from` or `parts` is null if the old or new row does not exist, or if the index's
+ * build has not reached it.
+ */
 export interface EntryMove {
   readonly indexKey: string;
   /** The old row's entry. */

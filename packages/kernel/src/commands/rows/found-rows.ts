@@ -13,8 +13,8 @@ interface Found extends Existing {
 }
 
 /**
- * The rows that a run has read last and not written since. A write takes its row from here, without a search or a
- * second hash.
+ * The rows that a running mutation has read most recently and not written since. A write takes its old row from here,
+ * which saves looking it up and verifying its hash again.
  */
 export class FoundRows {
   private readonly rows: (Found | undefined)[] = new Array(foundMax);
@@ -36,7 +36,9 @@ export class FoundRows {
     return taken;
   }
 
-  /** Call it after a write that may have changed rows without taking them. */
+  /**
+   * Forgets all rows. Call it after a write that may have changed rows without calling `take`, such as a bulk write.
+   */
   clear(): void {
     for (let i = 0; i < foundMax; i++) this.rows[i] = undefined;
   }

@@ -44,7 +44,9 @@ export function idOf(table: TableState, row: RowView): Cell | undefined {
   return place === undefined ? undefined : row.cell(place);
 }
 
-/** The hash of a table's entry in the state, which includes its counter. */
+/**
+ * The hash of a table's own entry in the state. That entry includes `lastId`, so each generated id changes the hash.
+ */
 interface Entity {
   readonly columns: Prepacked;
   readonly hash: Digest;
@@ -82,11 +84,11 @@ function entityOf(table: TableState): Entity {
   return entity;
 }
 
-/** Raises the counter of a draft's own table to the id of a row that was just written. */
+/** Raises the table's `lastId` to the id of a row that was just written. The draft must own the table. */
 export function noteId(draft: Draft, table: TableState, id: Cell | undefined): void {
   if (typeof id !== 'number' || table.lastId === null || id <= table.lastId) return;
   draft.context.mutationWriter?.counter(table.name, id);
-  // Nothing reads the hash of a fork.
+  // Skip updating the state hash on a fork, the primary's private draft, because nothing reads it there.
   const isHashed = draft.edit.branch !== forkBranch;
   if (isHashed) draft.digest.subtract(entityOf(table).hash);
   table.lastId = id;

@@ -17,7 +17,10 @@ const variant = 0x8000_0000;
 /** The counter starts in the lower half of its range. The upper half is far more than an op can use. */
 const counterStartMask = 0x1fff_ffff;
 
-/** `count` is -1 for the start of the counter. */
+/**
+ * Hashes the op, the tenant and `count`, the number of a uuid within the op. A `count` of -1 gives the hash from which
+ * the uuid counter starts.
+ */
 function hashOf({ timestamp, op }: Draft, tenantId: number, count: number): number {
   input.reset().i64(timestamp);
   input.i64(op);
@@ -46,7 +49,7 @@ export function setUuidCount(draft: Draft, tenantId: number, count: number): voi
   draft.uuidCounts = (draft.uuidCounts ?? OrderedMap.empty<number>()).set(tenantKey(tenantId), count, draft.edit);
 }
 
-/** The tenant's next uuid. A savepoint's rollback takes it back. */
+/** Generates the tenant's next uuid. A rollback resets the counter, so the same uuid can then be generated again. */
 export function nextUuid(draft: Draft, tenantId: number): string {
   const count = uuidCount(draft, tenantId);
   setUuidCount(draft, tenantId, count + 1);

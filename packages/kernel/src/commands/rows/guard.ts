@@ -33,7 +33,10 @@ function operandAt(column: Column, where: PackedWhere, at: number): Comparable |
   return cell === undefined ? undefined : comparableOf(column.type, cell);
 }
 
-/** A guard that is compiled for one shape and one version of a table's schema. Each call supplies the operands. */
+/**
+ * A `where` that is compiled once for its shape (its columns and operators) and one version of a table's schema. Each
+ * call supplies the operands.
+ */
 class PreparedGuard {
   readonly columns: readonly Column[];
   readonly version: number;
@@ -83,7 +86,8 @@ const prepared = new WeakMap<WhereShape, PreparedGuard>();
 function compileAndMatch(draft: Draft, table: TableState, row: RowView, where: PackedWhere): boolean | KernelError {
   const predicate = compileWhere(table, plainWhere(where), draft.version);
   if (!predicate.ok) return predicate.error;
-  // Only protocol version 2 has conditions that read a whole value.
+  // Charge work for conditions that decode a whole value, such as `contains`. That needs no version check, because
+  // protocol version 1 has no such conditions.
   const isCostly = decodesCells(predicate.value);
   const problem = isCostly ? workProblem(draft, 'small') : undefined;
   if (problem !== undefined) return problem;

@@ -73,7 +73,7 @@ export const tableDropped: RowChange = {
   afterHash: zeroDigest,
 };
 
-/** Where history has an update's old row, if it has stored that as a difference. */
+/** The location in history of an update's old row, if it was stored as a difference from the new row. */
 type Difference = RecordAt | undefined;
 
 /** Stores and emits a change that the current command has made. Timers and actions have no history. */
@@ -152,7 +152,8 @@ function mayStillBeRead(draft: Draft, log: ChangeLog, ageUs: number): boolean {
 }
 
 /**
- * Under version 1, all logs share `changeBytesMax`, and an excess is trimmed from a writer that is above its share.
+ * Trims a tenant's history to its retention settings. Under protocol version 1, all tenants also share
+ * `changeBytesMax`: while the total exceeds it, a tenant that writes is trimmed down to an equal share.
  */
 function applyRetention(draft: Draft, log: ChangeLog): void {
   const { accounting, timestamp } = draft;
@@ -167,8 +168,8 @@ function applyRetention(draft: Draft, log: ChangeLog): void {
     const { lastTimestamp } = chunk;
     const bytes = historyBytes(log, accounting);
     if (isElastic && mayStillBeRead(draft, log, timestamp - lastTimestamp)) return false;
-    // Stop after `examinedChunksMax` chunks, beyond which the record of trimmed channels would be inexact. Trimming
-    // continues when the next chunk starts.
+    // Examine at most `examinedChunksMax` chunks in one go. Beyond that, the log could not record exactly which tables
+    // and topics have lost changes. Trimming continues when the next chunk starts.
     if (isElastic && needsExamining(chunk) && examined++ >= examinedChunksMax) return false;
     return bytes > bytesMax || (bytes > shareBytes && draft.changeBytes > changeBytesMax) || lastTimestamp < oldestUs;
   });

@@ -12,10 +12,12 @@ import type { TableState } from '../../state/state.ts';
 
 const rowFields = ['$version', '$expiresAt'];
 
-/** A tag and a length, and the longest number. */
+/** Sizes in a reply: of a value's type tag and length, and of the longest number. */
 const headerBytes = 5;
 const numberBytes = 9;
-/** The most that a reply takes for a byte of JSON text: `0.5,` becomes a float. */
+/**
+ * The most reply bytes per byte of JSON text. In the worst case, the four characters `0.5,` become a nine-byte float.
+ */
 const jsonGrowthMax = numberBytes / 4;
 
 function defaultBytes(cell: Cell | undefined): number {
@@ -57,7 +59,7 @@ export class ReturnedRows {
     return undefined;
   }
 
-  /** At least the row's size in a reply. Nothing is decoded, so that refusing a row costs little. */
+  /** An upper bound on the row's size in a reply. Nothing is decoded, so that refusing a row costs little. */
   private bytesOf(table: TableState, stored: RowView): number {
     let bytes = headerBytes;
     for (const name of this.names) {
@@ -87,7 +89,7 @@ export function returnedRows(table: TableState, returning: Returning['returning'
  */
 export function returnAgain(draft: Draft, remembered: OutcomeView): KernelError | undefined {
   if (!remembered.isCompactSuccess) return undefined;
-  // Only returned rows make an outcome this large, so it need not be decoded.
+  // Skip decoding an outcome above `outcomeReserveBytes`, because one that large must contain returned rows.
   const outcome = remembered.bytes > outcomeReserveBytes ? null : remembered.outcome;
   if (outcome?.ok === true && returnedBy(outcome.result ?? null).length === 0) return undefined;
   return reserveReturned(draft, Math.min(remembered.bytes, returnedBytesMax));

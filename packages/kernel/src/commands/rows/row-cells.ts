@@ -73,7 +73,10 @@ function addKeyPart({ columns, packings }: TableState, place: number, packed: Pa
   else keys.addCell(columns[place] as Column, packed, at);
 }
 
-/** Encodes the usual key, whose fields are the primary key's cells in order. Any other needs `RowCells.keyOf`. */
+/**
+ * A fast path for encoding a key whose fields are exactly the primary key's columns, in order and in stored form. For
+ * any other key it returns undefined, and the caller uses `RowCells.keyOf`.
+ */
 export function exactKey(table: TableState, fields: PackedFields): string | undefined {
   const { keyPlaces, packings } = table;
   const places = fields.list.placesIn(table);
@@ -91,7 +94,10 @@ export function exactKey(table: TableState, fields: PackedFields): string | unde
 export class RowCells {
   /** For each place, the offset of its cell if that is still packed, and otherwise -1. */
   private readonly offsets = new Int32Array(columnPlacesMax);
-  /** Undefined where there is no cell, or it is still packed. */
+  /**
+   * For each column, its converted cell. Undefined if the column was not given, or if its cell is still packed (see
+   * `offsets`).
+   */
   private readonly cells = new Array<Cell | undefined>(columnPlacesMax).fill(undefined);
   private packed = noFields;
   /** Whether the latest `set` names a column of the primary key. */
@@ -115,7 +121,10 @@ export class RowCells {
     return unknown;
   }
 
-  /** `soughtIn` is the protocol version if the cell is only looked up, and 0 if it is stored. */
+  /**
+   * Takes the field at `index` as the cell of the column at `place`, converting it if needed. `soughtIn` is 0 for a
+   * cell that will be stored. For a cell that is only looked up, it is the protocol version whose rules apply.
+   */
   private take(table: TableState, place: number, index: number, soughtIn = 0): Failure {
     const at = given.starts[index] as number;
     if (!staysPacked(table.packings[place] as number, this.packed, at))
@@ -170,7 +179,9 @@ export class RowCells {
     return undefined;
   }
 
-  /** The key that the fields name. They must be exactly the primary key's columns, unless they are a row. */
+  /**
+   * Encodes the primary key in `fields`. They must be exactly the key's columns, unless `isRow` allows others as well.
+   */
   keyOf(table: TableState, fields: PackedFields, version: number, isRow = false): string | KernelError {
     this.open(table, fields);
     const { keyPlaces, columns } = table;

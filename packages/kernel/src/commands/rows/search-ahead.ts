@@ -12,9 +12,9 @@ import type { KernelState, TableState } from '../../state/state.ts';
 import { forkBranch } from '../../storage/collections/ordered-map.ts';
 import { newValues } from './assigned-columns.ts';
 
-// A command cannot pause, but its search can run beforehand, in slices. The command takes that result only if the
-// search had the very same table and indexes, which no later command changes in place. Its outcome is therefore the
-// same either way.
+// An UpdateWhere or DeleteWhere cannot pause, so a slow search for its rows would block the replica. The search can
+// instead run beforehand, in slices. The command uses that result only if its table and indexes are the very objects
+// that were searched. Those are immutable, so the outcome is the same as if the command had searched.
 
 /**
  * The most times to search ahead for one command while its table keeps changing. The last attempt only loads the rows
@@ -28,7 +28,9 @@ interface Kept {
   readonly searched: Searched;
 }
 
-/** At most one page of keys for each table, until the table's next search or write. */
+/**
+ * The result of searching ahead in each table: at most one page of keys, kept until the table's next search or write.
+ */
 const kept = new WeakMap<TableState, Kept>();
 
 const pausing = (): Effort => new Effort(true, 'pause');
@@ -56,7 +58,10 @@ function isSame(a: unknown, b: unknown): boolean {
 const canSearchAhead = (state: QueryState, table: TableState, choice: Choice): boolean =>
   table.rows.hasGaps && relatedTablesOf(state, table, queryFor(table, choice)).length === 0;
 
-/** Whether a search may meet the disk and takes more than one slice. It runs that slice to find out. */
+/**
+ * Whether a search should run ahead of its command, because it may read from disk and takes more than one slice. This
+ * runs the first slice to find out.
+ */
 export const needsSearchAhead = (state: KernelState, table: TableState, choice: Choice): boolean =>
   canSearchAhead(state, table, choice) &&
   findMatches({ version: protocolVersion, ...state }, table, choice, pausing).next().done !== true;
@@ -139,7 +144,7 @@ interface Matches {
 
 interface Searched {
   readonly matches: Result<Matches, KernelError>;
-  /** What each of its queries counts for. */
+  /** The cost of each query that the search ran, which the command is charged for. */
   readonly costs: readonly { readonly examined: number; readonly work: number }[];
 }
 
@@ -153,7 +158,10 @@ function queryFor(table: TableState, choice: Choice, extraRows = 1): Query {
   return { ...ordered, computed: { ...computed, ...values }, select: [...asked.select, ...Object.keys(values)] };
 }
 
-/** Finds the rows of a write. Neither they nor the costs depend on where it pauses. */
+/**
+ * Finds the rows that an UpdateWhere or DeleteWhere will change. Neither the rows nor the reported costs depend on
+ * where the search pauses.
+ */
 function* findMatches(state: QueryState, table: TableState, choice: Choice, newEffort: () => Effort): Steps<Searched> {
   const costs = [];
   for (let extraRows = 1; ; extraRows = 0) {
@@ -174,7 +182,8 @@ function* findMatches(state: QueryState, table: TableState, choice: Choice, newE
     // An expression can overflow as late as the last row, so the failed search is charged for what it examined.
     else if ((choice.computed ?? choice.assign) !== undefined)
       costs.push({ examined: effort.examined, work: effort.work });
-    // The extra row only decides `more`, so the search for it must not fail the command.
+    // If the search was too expensive, try again without the one row beyond the limit. That row only decides `more`, so
+    // looking for it must not fail the command.
     if (!isTooExpensive || extraRows === 0 || choice.limit === undefined) return { matches: err(answer.error), costs };
   }
 }

@@ -5,9 +5,9 @@ import type { Draft } from '../../draft/draft.ts';
 import type { TableState } from '../../state/state.ts';
 import { exactKey } from './row-cells.ts';
 
-// Reaching a row takes several misses of the processor's cache in a row. A request's commands name their keys before
-// any of them runs, so the misses for many rows can overlap. Each command then takes its encoded key and its page from
-// here. No outcome depends on that.
+// Looking up a row takes several CPU cache misses, each waiting for the last. A request's commands name their keys
+// before any of them runs, so this module looks up many rows together, which lets the misses overlap. Each command then
+// reuses the encoded key and the page found here. This affects only speed, never an outcome.
 
 /** The most rows to prefetch together. Many more would leave the processor's first cache before their use. */
 const rowsMax = 32;

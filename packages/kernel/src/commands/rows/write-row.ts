@@ -25,7 +25,7 @@ import { RowCells } from './row-cells.ts';
 
 type Failure = KernelError | undefined;
 
-/** The new row. */
+/** The shared buffer in which callers build a new row before they call `writeRow`. */
 export const record = new RowRecord();
 const newHash = new Digest();
 const oldHash = new Digest();
@@ -39,7 +39,7 @@ export interface Existing {
   readonly old: RowView;
 }
 
-/** Subtracts a stored row's hash from the sums, and returns that hash. */
+/** Subtracts a stored row's hash from the digests of its table and of the state, and returns that hash. */
 function subtractHash(draft: Draft, table: TableState, old: RowView): Digest {
   oldHash.read(old.memory.data, old.to);
   table.digest.subtract(oldHash);
@@ -168,8 +168,8 @@ export function addInternalRow(draft: Draft, table: TableState, key: string, row
 }
 
 /**
- * Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject
- * it.
+ * Changes when an expiring row is due. This does not count as a write: the row keeps its version and size, and nothing
+ * can reject the change.
  */
 export function postponeExpiry(draft: Draft, table: TableState, key: string, expiresAt: number): void {
   draft.context.mutationWriter?.abandon();

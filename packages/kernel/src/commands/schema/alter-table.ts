@@ -112,7 +112,10 @@ function columnsProblem(table: TableState, columns: readonly Column[]): Failure 
   return tooManyDroppedColumns(table.name, columnPlacesMax);
 }
 
-/** A projection's groups, a reference's keys and a text index depend on the form of their columns. */
+/**
+ * Applies the command's changes of column definitions to `columns`. It rejects a change of encoding where a projection,
+ * a reference or a text index depends on the old one.
+ */
 function changeColumns(
   draft: Draft,
   table: TableState,
@@ -139,7 +142,10 @@ function changeColumns(
   return undefined;
 }
 
-/** `drop` and `rename` refer to the old names. */
+/**
+ * The table's schema after the AlterTable. The command's `drop` and `rename` use the column names from before the
+ * command.
+ */
 function alteredSchema(draft: Draft, table: TableState, command: AlterTable): Result<Schema, KernelError> {
   const references = alteredReferences(draft, table, command);
   if (!references.ok) return references;
@@ -157,7 +163,7 @@ function alteredSchema(draft: Draft, table: TableState, command: AlterTable): Re
   return ok({ ...kept, columns, checks: kept.checks.map((check) => respelledCheck(table, columns, check)) });
 }
 
-/** Alters the table or starts to, and sets no result. */
+/** Alters the table, or starts a background alteration. It leaves the command's result unset. */
 export function alterTable(draft: Draft, command: AlterTable): Failure {
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
@@ -203,7 +209,10 @@ function defaultAfter(table: TableState, column: Column, change: ColumnChange): 
   return cell === undefined ? err(invalidChange(table, column.name, ['default'])) : ok(cell);
 }
 
-/** The column at this place after a change. Rows that are older than the column keep the value that they show. */
+/**
+ * The column at this place after a change. Rows stored before the column was added keep reading as its earlier default,
+ * even if the default changes.
+ */
 function changedColumn(table: TableState, place: number, change: ColumnChange): Result<Column, KernelError> {
   const column = table.columns[place] as Column;
   const { name, generated } = column;

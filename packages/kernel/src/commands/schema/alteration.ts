@@ -97,7 +97,9 @@ function needsScan(draft: Draft, table: TableState, alteration: Alteration): boo
   return isStricter || convertsRows || added.length > 0 || rekeyedIndexes(draft, table, rekeyed).length > 0;
 }
 
-/** Changes the schema at once, or starts to. `altered` is the table with that schema. */
+/**
+ * Changes the schema, at once or by starting a background scan of the rows. `altered` is the table with the new schema.
+ */
 export function alterSchema(
   draft: Draft,
   table: TableState,

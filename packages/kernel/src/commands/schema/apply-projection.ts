@@ -27,7 +27,10 @@ const entity = new Digest();
 const usedBytes = (out: Digest, projection: ProjectionState): number =>
   digestEntity(out, part.projection, projection.key, projectionPlain(projection)) + projection.groupBytes;
 
-/** The condition as a checkpoint would restore it, with one form for each number. */
+/**
+ * Packs and unpacks the condition, which normalizes its numbers. It then equals what another replica would load from a
+ * checkpoint.
+ */
 const asReadBack = (where: Where | undefined): Where | undefined =>
   // Conditions are plain data by definition, although their interfaces do not say so.
   where && (new Prepacked(where as Plain).value() as Where);
@@ -60,8 +63,8 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
     ...newlyDerived,
   } as const;
   const pinned = where && draft.rules.hasRichQueries ? withPinnedPaths(table, where) : where;
-  // Validate the rewritten condition now. Pinning its paths may have taken it past a limit, and a checkpoint that holds
-  // it could then not be read.
+  // Validate the rewritten condition now. Putting its JSON paths in brackets may have taken it past a limit, and a
+  // checkpoint that holds it could then not be read.
   if (pinned !== undefined && !checkWhere(pinned).ok) return invalidInLog('where');
   const parts = { name, where: asReadBack(pinned), folding: foldingToStore(where, draft.version), groupBy, aggregates };
   const made = makeProjection(table, parts, derived, draft.version);

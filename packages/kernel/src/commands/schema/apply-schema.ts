@@ -67,8 +67,8 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
     idempotencyWindow,
     rate,
     pause: null,
-    // An imported tenant counts as created after the skipped positions. Watches refuse positions before a tenant's
-    // creation, so no gap needs to be recorded.
+    // Importing a tenant makes the position jump ahead (see `arrival.ts`), and the tenant counts as created after the
+    // jump. Watches refuse positions before a tenant's creation, so the skipped range need not be recorded.
     created: command.imported === true ? positionAfterSkip(draft) : draft.position,
     lineage: null,
   };

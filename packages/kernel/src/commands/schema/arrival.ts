@@ -4,14 +4,18 @@ import { changeTenant } from '../../draft/change-tenant.ts';
 import type { Draft } from '../../draft/draft.ts';
 import { boundedGaps } from '../../state/position-gaps.ts';
 
-// A tenant that arrives has had positions in another cluster, and its versions and fencing tokens must not go down. The
-// command that brings it therefore takes the log's time as its position, as the first command after a restore does.
+// A tenant that is moved or imported has row versions and fencing tokens from another cluster's positions, and later
+// ones must be higher. So the command that brings the tenant skips ahead, and takes the log's time in microseconds as
+// its position. The first command after a restore does the same.
 
 /** The position that the current command takes if it skips: the log's time, and in any case more than `above`. */
 export const positionAfterSkip = ({ position, timestamp }: Draft, above = 0): number =>
   Math.max(position, above + 1, Math.min(timestamp, firstPositionMax));
 
-/** Gives the current command that position. Call it only once the command cannot be rejected, or under a savepoint. */
+/**
+ * Raises the current command's position to `positionAfterSkip`. Call it only once the command cannot be rejected, or
+ * under a savepoint.
+ */
 export function skipPositions(draft: Draft, above = 0): void {
   // Record an empty gap where consecutive positions end. A state with a high position and no gap would be taken for a
   // restore of protocol version 1.

@@ -6,8 +6,8 @@ import { allReferences } from '../../schema/schema.ts';
 import type { TableState } from '../../state/state.ts';
 import { addIndex, removeIndex } from './apply-index.ts';
 
-// Keeps what follows from a table's references in step with them: its indexes for them, and its parents' lists of
-// referrers.
+// Maintains what is derived from a table's references: the indexes on their columns, and the `referrers` list of each
+// parent table.
 
 export const parentKeys = (table: TableState): ReadonlySet<string> =>
   new Set(allReferences(table).map((reference) => namedKey(table.tenantId, reference.table)));

@@ -27,7 +27,7 @@ const smallShare = 1 / 16;
 
 /**
  * The oldest outcome of the largest share. Undefined if that share is within `smallShare` of the window, or holds less
- * than the outcomes that have no share.
+ * than all outcomes without a recorded caller together. The window's oldest outcome is then evicted instead.
  */
 function oldestOfLargest(window: IdempotencyWindow, measure: Measure, writer?: string): OutcomeView | undefined {
   const { shares, outcomes } = window;
@@ -39,7 +39,8 @@ function oldestOfLargest(window: IdempotencyWindow, measure: Measure, writer?: s
     if (own >= amount) [share, amount] = [writer, own];
   }
   const total = measure === 'keys' ? outcomes.size : window.excessBytes;
-  // The outcomes without a share count as one caller's. They are the window's oldest.
+  // Treat the outcomes without a recorded caller as one more share, of size `total - shares[measure]`. If that is
+  // larger, return undefined: they are the window's oldest, so evicting the oldest takes one of them.
   if (amount <= total * smallShare || amount < total - shares[measure]) return undefined;
   return outcomes.get(oldestPositionKey(shares, share) ?? '');
 }
@@ -51,8 +52,8 @@ function hasExpired({ timestamp }: Draft, window: IdempotencyWindow): boolean {
 }
 
 /**
- * Removes one outcome from the draft's own window, an expired one if there is any. The `writer` loses a tie between
- * shares.
+ * Removes one outcome from the draft's own window, an expired one if there is any. If the share of the caller that is
+ * writing (`writer`) ties for the largest, the outcome is taken from that share.
  */
 export function evictOutcome(draft: Draft, window: IdempotencyWindow, measure: Measure, writer?: string): void {
   assert(window.edit === draft.edit, 'a draft evicts only from its own copy of a window');
@@ -70,7 +71,10 @@ function windowLimit(draft: Draft, tenantId: number): number {
   return tenant.idempotencyWindow ?? idempotencyWindowDefault;
 }
 
-/** Evicts a few outcomes that are beyond the window's size or age. Call it after the share `writer` has gained one. */
+/**
+ * Evicts a few outcomes that exceed the window's size or age limit. Call it after adding an outcome; `writer` is the
+ * share of that outcome's caller.
+ */
 export function trimWindow(draft: Draft, tenantId: number, writer: string | undefined): void {
   const [window, limit] = [draft.ownWindow(tenantId), windowLimit(draft, tenantId)];
   for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {

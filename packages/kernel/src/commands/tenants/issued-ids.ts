@@ -14,9 +14,9 @@ import { record, removeRow, writeRow } from '../rows/write-row.ts';
 import { addTable, applyCreateTable, applyCreateTenant, removeTable } from '../schema/apply-schema.ts';
 import { putSignOut } from './sign-out.ts';
 
-// Tokens, links and other systems still hold the ids that were issued after a restore's target. The tables and tenants
-// of that time are not in the restored state, so a record of each waits until the application creates it again. No
-// state has such a record before protocol version 6.
+// Restoring to an earlier point loses the tables and tenants that were created after it, but tokens, links and other
+// systems may still hold their ids. So the restored state keeps a record of each, with its highest generated ids, until
+// the application creates it again. No state has such a record before protocol version 6.
 
 type Failure = KernelError | undefined;
 
@@ -69,9 +69,9 @@ export function recordLostTenant(draft: Draft, tenantId: number, name: string, l
 }
 
 /**
- * Creates a tenant. Applications choose tenant ids, and one that takes the highest plus one could never get past a
- * refusal. A lost tenant's id can therefore be used again, but its tokens then stop working, unless an import brings
- * that same tenant back.
+ * Creates a tenant, which may reuse the id of a tenant that a restore lost. The lost tenant's tokens are then revoked,
+ * unless an import is bringing that same tenant back. The id is not refused, because an application that picks the
+ * highest id plus one would be stuck on it.
  */
 export function createTenantAfterIssued(draft: Draft, command: CreateTenant): Failure {
   const { tenantId, name, imported } = command;
@@ -86,7 +86,8 @@ export function createTenantAfterIssued(draft: Draft, command: CreateTenant): Fa
   for (const each of JSON.parse(String(lastIds)) as CarryOver['lastIds'])
     failure ??= keepIssuedIds(draft, tenantId, each, true);
   if (imported !== true || nameHash !== hashOfSubject(name)) {
-    // The first position of a restored cluster is the time of its first start.
+    // Revoke the tokens that were issued before the restored cluster first started. The end of the last gap gives that
+    // time, because a restored cluster takes its first position from the clock.
     const at = Math.min(draft.timestamp, draft.restored?.gaps.at(-1)?.[1] ?? Infinity);
     failure ??= putSignOut(draft, { tenantId, cells: ['tenant', everyToken, at], expiresAt: Infinity }, true);
   }

@@ -37,8 +37,8 @@ function timersRestEnd(draft: Draft, work: number): number {
 }
 
 /**
- * Ends a turn that took `work`. After a full turn, the tenant's due work pauses. Its timers pause for longer if one of
- * them was costly.
+ * Ends a tenant's round-robin turn at timers and expiries, which took `work`. If it has more due work or has exceeded
+ * `timersWorkMax`, its due work pauses. Its timers pause for longer if one of them was costly.
  */
 export function endTurn(draft: Draft, tenantId: number, work: number, hasMore: boolean): void {
   const pause = draft.tenant(tenantId)?.pause ?? null;

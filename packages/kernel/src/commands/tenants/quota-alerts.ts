@@ -29,21 +29,27 @@ interface Use {
 /** Reused by every command. */
 const before: Use = { usedBytes: 0, rows: 0, tables: 0 };
 
-/** Call it before a command is applied. */
+/** Records the tenant's usage before a command is applied, for `alertOfUse` to compare with. */
 export function noteUse(tenant: TenantState | undefined): void {
   before.usedBytes = tenant?.usedBytes ?? 0;
   before.rows = tenant?.rows ?? 0;
   before.tables = tenant?.tables ?? 0;
 }
 
-/** Call it after the command has been applied. */
+/**
+ * Emits an alert for each quota whose warning level the tenant has passed since `noteUse`. Call it after applying the
+ * command.
+ */
 export function alertOfUse(draft: Draft, tenantId: number): void {
   const tenant = draft.tenant(tenantId);
   if (tenant !== undefined && (tenant.quotaBytes ?? tenant.quotaRows ?? tenant.quotaTables) !== null)
     compare(draft, tenant, draft.session);
 }
 
-/** Runs a tenant's background work. No client is notified, because the current command may belong to another tenant. */
+/**
+ * Runs a tenant's background work, and alerts the operator if that passes a quota's warning level. No client is
+ * notified, because the current command may belong to another tenant.
+ */
 export function alertOfWork(draft: Draft, tenantId: number, work: () => void): void {
   noteUse(draft.tenant(tenantId));
   work();

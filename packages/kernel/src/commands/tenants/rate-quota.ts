@@ -27,7 +27,10 @@ const rateOf = (draft: Draft, command: LoggedCommand): Rate | null =>
 const countedNow = (rate: Rate, timestampUs: number): number =>
   rate.second === second(timestampUs) ? rate.commands : 0;
 
-/** Why the command has to wait. A transaction that starts within the quota may exceed it. */
+/**
+ * The rejection if the tenant has used up this second's rate quota. Only the start is checked, so a transaction's
+ * writes may exceed the quota.
+ */
 export function rateProblem(draft: Draft, command: LoggedCommand): KernelError | undefined {
   const rate = rateOf(draft, command);
   if (rate === null) return undefined;
@@ -46,8 +49,8 @@ export function rateWaitUs(draft: Draft, tenantId: number): number {
 
 /**
  * Microseconds until the rate quota admits a timer, from protocol version 3. A backlog of timers would use up each
- * second's quota at its start and lock the tenant's clients out. So timers from an earlier second leave a part of it
- * until late in the second.
+ * second's quota at its start and lock the tenant's clients out. So timers that were due before the current second may
+ * not use the last part of the quota until late in the second.
  */
 export function timerWaitUs(draft: Draft, tenantId: number, dueAt: number): number {
   const rate = draft.tenant(tenantId)?.rate ?? null;

@@ -34,7 +34,9 @@ function largest<V extends { readonly tenantId: number }>(
 
 type Histories = Pick<KernelState, 'moves' | 'changes' | 'changeBytes' | 'timestamp'>;
 
-/** The history of the tenants that a move compares. */
+/**
+ * The bytes of history that cannot be trimmed now, because a move is comparing their tenant's copies in two clusters.
+ */
 function comparedBytes({ moves, changes, timestamp }: Histories): number {
   let bytes = 0;
   for (const at = moves.ascend(); at.key !== undefined; at.next()) {
@@ -59,7 +61,8 @@ function reclaimHistory(draft: Draft, bytes: number): boolean {
   const overBytes = spareHistoryBytes(draft);
   const log = overBytes > 0 ? largest(draft, draft.changes, ({ version2Bytes }) => version2Bytes) : undefined;
   if (log === undefined) return false;
-  // At most half at once, so that a large shortage is shared with the next largest logs.
+  // Trim at most half of this tenant's history at once, so that a large shortage also falls on the tenants with the
+  // next largest histories.
   releaseHistory(draft, log.tenantId, Math.min(bytes, overBytes, log.version2Bytes / 2));
   return true;
 }
@@ -83,14 +86,18 @@ function reclaimIds(draft: Draft, bytes: number): void {
   draft.counters.spent = { ...spent, reclaimed };
 }
 
-/** Runs after every command. The work is bounded, so a lowered budget is reached over several commands. */
+/**
+ * Frees history, and then idempotency keys, if the budget is exceeded. It runs after every command with bounded work,
+ * so reaching a lowered budget takes several commands.
+ */
 export function reclaim(draft: Draft): void {
   const excessBytes = draft.usedBytes + reclaimableBytes(draft) - effectiveBudgetBytes(draft);
   if (excessBytes <= 0) return;
   const bytes = Math.max(excessBytes, reclaimSliceBytes);
   if (reclaimHistory(draft, bytes) || draft.spareOutcomeBytes === 0) return;
-  // While a move compares a tenant's history, the other tenants keep theirs too, which may exceed the budget. That must
-  // not evict idempotency keys, so only the compared history counts here.
+  // Decide whether to evict idempotency keys, counting only the history that a move has frozen for comparison. During
+  // such a move, the other tenants still keep their minimum of history. That can take the total over the budget, but
+  // must not cost any keys.
   const heldBytes = Math.max(0, comparedBytes(draft) - changeBytesMax);
   if (draft.usedBytes + draft.spareOutcomeBytes + heldBytes > effectiveBudgetBytes(draft)) reclaimIds(draft, bytes);
 }

@@ -15,8 +15,9 @@ import {
 } from '../../state/revocations.ts';
 
 /**
- * Nodes check a token's expiry by the wall clock, and log time can be ahead of it. Pruning at `expiresAt` could
- * therefore make a revoked token valid again, so entries are pruned late, and only from a long list.
+ * Removes a few expired revocations, but only after a grace period and while there are more than `revocationsKept`.
+ * Nodes check a token's expiry by the wall clock, and log time can be ahead of it, so pruning right at `expiresAt`
+ * could make a revoked token valid again.
  */
 export function pruneRevocations(draft: Draft): void {
   for (let i = 0; i < revocationsPrunedPerCommand && draft.revocations.entries.size > revocationsKept; i++) {
@@ -41,7 +42,8 @@ export function applyRevokeTokens(draft: Draft, command: RevokeTokens): KernelEr
   if (moved !== undefined) return moved;
   const [kind, value] = entryName(command);
   const earlier = draft.revocations.entries.get(revocationKey(kind, value));
-  // Pruning frees a place, so the command is never rejected after it has changed the state.
+  // A rejected command must change nothing, yet pruning first is safe: if it removes an entry, the size check below
+  // passes.
   pruneRevocations(draft);
   if (earlier === undefined && draft.revocations.entries.size >= revocationsMax) {
     return tooManyRevocations(revocationsMax);

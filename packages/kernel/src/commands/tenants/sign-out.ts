@@ -13,7 +13,7 @@ import { addTable } from '../schema/apply-schema.ts';
 export interface SignOutRow {
   readonly tenantId: number;
   readonly cells: SignOutCells;
-  /** Infinity for a row that stays. */
+  /** When the row expires, in microseconds since 1970, or Infinity if it never does. */
   readonly expiresAt: number;
 }
 
@@ -24,9 +24,9 @@ const tableOf = (draft: Draft, tenantId: number, isExempt: boolean): ReturnType<
   addTable(draft, { tenantId, name: signOutsTable, columns: signOutColumns, keyPlaces: [0, 1] }, isExempt);
 
 /**
- * A full tenant must be able to end access, but not to grow. A transaction that has deleted rows, such as sessions, may
- * therefore use their space for the revocation and its later writes. Only the table of sign-outs, which a tenant gets
- * once, comes on top.
+ * Lets a transaction that has deleted rows, such as sessions, use their space for a sign-out and its later writes, even
+ * beyond a quota. A full tenant can thus revoke tokens without growing. The only extra space allowed is for creating
+ * the `$signOuts` table, which happens once.
  */
 function useFreedSpace(draft: Draft, tenantId: number): void {
   const { usedBytes } = draft;

@@ -6,8 +6,8 @@ import { addClusterTable, putClusterRow, removeClusterRow } from '../../schema/c
 import { findReleaseRows, releaseRowKey, releaseRows } from '../../schema/release-rows.ts';
 
 /**
- * The kernel does not interpret the rows. A deploy begins by writing `head`, which fences off the writes of earlier
- * ones.
+ * Writes rows of `$releases`, whose content the kernel does not interpret, provided that the row `head` has the version
+ * `ifHead`. Each deploy first writes `head`, so the remaining writes of an earlier deploy are rejected.
  */
 export function applyStoreRelease(draft: Draft, { ifHead, put, remove }: StoreRelease): KernelError | undefined {
   const table = releaseRows(draft);

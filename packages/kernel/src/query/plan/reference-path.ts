@@ -53,7 +53,10 @@ export function followPath(state: Tables, from: QueryTable, name: string, end: P
   return { steps, table, rest };
 }
 
-/** Why the rest of a path is unknown, if the reason is not just a wrong name. */
+/**
+ * The error for a path that is too long, or that passes through a relation to many rows. Undefined if the path is valid
+ * or merely has an unknown name.
+ */
 export function pathProblem(state: Tables, { table, rest }: ReferencePath, end: PathEnd): KernelError | undefined {
   if (endsAt(state, table, rest, end)) return undefined;
   if (leadingReference(table, rest) !== undefined) return pathTooLong(table, rest, pathReferencesMax);

@@ -17,10 +17,16 @@ export interface Access {
   readonly name: string;
   /** The columns of its keys. Those of an index are followed by the primary key. */
   readonly places: readonly number[];
-  /** No two rows have this many leading columns in common, unless one is null. */
+  /**
+   * How many leading columns of `places` identify a row. Two rows can agree in all of them only if one of the values is
+   * null.
+   */
   readonly unique: number;
   readonly entries: RecordMap<string> | undefined;
-  /** Set for an index that ignores case. Its keys are in the order of no columns, so it has no `places`. */
+  /**
+   * Set for an index that ignores case. Its `places` is then empty, because case-folded keys do not sort as the
+   * columns' values do.
+   */
   readonly folded?: Folded;
 }
 
@@ -32,7 +38,10 @@ export interface Order {
 /** The key parts, by place, of the last row of the previous page. */
 export type After = ReadonlyMap<number, string>;
 
-/** Ranges of one map, and what their rows must still satisfy. */
+/**
+ * One part of a route: key ranges of an index or of the primary key, and the condition that their rows must still
+ * satisfy.
+ */
 export interface Leg {
   readonly access: Access;
   readonly ranges: readonly KeyRange[];
@@ -41,7 +50,7 @@ export interface Leg {
 }
 
 export interface Route {
-  /** Together they find each matching row once. */
+  /** The scans that make up the route. Together they find each matching row exactly once. */
   readonly legs: readonly Leg[];
   /** How far the condition narrows it; see `Narrowing`. */
   readonly score: number;
@@ -52,7 +61,7 @@ export interface Route {
 
 export interface Wanted {
   readonly predicate: Predicate;
-  /** No column appears twice. Empty if the order does not matter. */
+  /** The sort columns, without repeats. Empty if the order does not matter. */
   readonly order: readonly Order[];
   readonly after?: After | undefined;
 }
@@ -81,7 +90,7 @@ function routeThrough(access: Access, { predicate, order, after }: Wanted, bound
     if (at < 0 || known[at] === undefined) {
       descending ??= by.descending;
       if (at < 0 || at !== known.indexOf(undefined) || by.descending !== descending) break;
-      // An index's keys have a column twice if it is in the primary key too.
+      // Set every occurrence of the column. An index's key holds a column twice if it is also in the primary key.
       for (let i = at; i < places.length; i++) if (places[i] === by.place) known[i] = after?.get(by.place) ?? '';
       isOrderedByKey = true;
     }
@@ -132,7 +141,10 @@ function unionRoute(accesses: readonly Access[], { conjuncts }: Bounds): Route |
   return undefined;
 }
 
-/** Ranges after which no further index is considered, because planning cannot pause. Only long lists reach this. */
+/**
+ * Once the routes found so far have this many key ranges, no further index is considered, because planning cannot
+ * pause. Only long `in` lists reach the limit.
+ */
 const plannedRangesMax = 4 * inValuesMax;
 
 /** The route through the primary key, then every other that narrows the search or saves sorting. */
@@ -199,7 +211,10 @@ function impliedByFolding(predicate: Predicate, folded: Folded): Predicate {
   return testOf(place, 'prefix', keyPrefix(column.nullable, texts[0] as string), null);
 }
 
-/** What all keys of a range start with. It includes all of the range's text, because text has no other bounds here. */
+/**
+ * The prefix that all keys of a range share. It contains the whole of any sought text, because an index that ignores
+ * case narrows text only by equality or prefix.
+ */
 function sharedPrefix({ low, high }: KeyRange): string {
   if (high === afterPrefix(low)) return low;
   let length = 0;

@@ -62,7 +62,10 @@ function either(ways: readonly Narrowing[]): Narrowing {
   return { ...anything(), low, high, bounded: low !== '' || high !== undefined };
 }
 
-/** Adds what must hold for every row that passes. Depth was bounded by validation. */
+/**
+ * Adds to `found` the bounds on each column that every matching row satisfies. The recursion is safe, because
+ * validation has bounded the predicate's depth.
+ */
 function collect(predicate: Predicate, columns: readonly Column[], found: Narrowings): void {
   if (predicate.kind === 'test' || predicate.kind === 'in') {
     if (columns[predicate.place]?.type === 'json') return;

@@ -16,8 +16,8 @@ import type { RelatedTables } from './related-tables.ts';
 const workPerRow = 32;
 
 /**
- * Writes some computed cells of one row at a time. They mean nothing if a count has left `Effort.isWaiting` set. Throws
- * a `ComputationFailure`.
+ * Evaluates computed columns for one row at a time. If `Effort.isWaiting` is set afterwards, a count of related rows
+ * has paused, and the caller must discard the cells and try the row again. May throw a `ComputationFailure`.
  */
 export class Calculator implements CellWriter, Evaluation {
   readonly places: readonly number[];
@@ -28,7 +28,10 @@ export class Calculator implements CellWriter, Evaluation {
   private readonly gatherer: Gatherer;
   private readonly gathered = new PackedWriter(256);
   private readonly cells: Cells;
-  /** What is known of the current row, by index in the program. */
+  /**
+   * The current row's inputs, computed values and counts of related rows, each by its index in the program. Undefined
+   * means not yet evaluated.
+   */
   private readonly inputs: (Value | undefined)[];
   private readonly values: (Value | undefined)[];
   private readonly counts: number[] = [];

@@ -19,7 +19,7 @@ export class ChildScan implements Sink {
   /** The places of the parent's key in its cells, and of the reference in the child. */
   private readonly key: readonly number[];
   private readonly linked: readonly number[];
-  /** Without a condition, the keys of an index give the count. */
+  /** Whether to count keys without reading rows, which is possible if the children need not meet a condition. */
   private readonly countsKeys: boolean;
   /** The scan for the latest parent, and what the keys of that parent's children start with. */
   private scan: Scan | undefined;
@@ -52,7 +52,10 @@ export class ChildScan implements Sink {
     return prefix;
   }
 
-  /** If the slice ends first, it sets `Effort.isWaiting`, and continues when it is asked about that parent again. */
+  /**
+   * Counts the matching children of the parent in `cells`. If the work slice ends first, it sets `Effort.isWaiting`,
+   * and resumes on the next call for the same parent.
+   */
   count(cells: Cells, prefix = this.prefixOf(cells)): number {
     const { effort } = this.source;
     if (this.scan === undefined || prefix !== this.prefix) {
@@ -63,7 +66,7 @@ export class ChildScan implements Sink {
     } else if (!this.scan.isDone && !this.isSatisfied()) effort.allowProgress();
     const { scan } = this;
     const { examined, bytesRead } = scan;
-    // The inner scan must count only the lookups for its own rows.
+    // Set the outer scan's count of related rows aside, so that the inner scan does not count them as its own.
     const { relatedRows } = effort;
     effort.relatedRows = 0;
     cells.keep();

@@ -76,7 +76,10 @@ class Link {
   private readonly cache: ParentCache;
   private readonly cells: Cells;
   private readonly effort: Effort;
-  /** The cells of all cached parents, and by number where those of each start. */
+  /**
+   * `gathered` holds the cells of all cached parents. `starts` gives each parent's offset in it, by the parent's number
+   * in `cache`.
+   */
   private gathered = new PackedWriter(256);
   private starts = new Int32Array(16);
 

@@ -72,7 +72,7 @@ export class Joins implements AddedColumns {
   private readonly firstPath: number;
   /** The gatherers, keyed by the places that they supply, so that all scans of the query share their caches. */
   private readonly gatherers = new Map<string, Gatherer>();
-  /** What `widen` works with. */
+  /** The buffers that `widen` reuses to build a row with all added cells. They are created on first use. */
   private whole: { gatherer: Gatherer; own: Cells; added: Cells; cells: PackedWriter; row: PackedWriter } | undefined;
 
   constructor(related: RelatedTables, table: JoinedTable, counters: readonly RelatedCounter[]) {
@@ -109,8 +109,8 @@ export class Joins implements AddedColumns {
   }
 
   /**
-   * One of the table's own rows with all added cells. The result is valid until the next call, unless it leaves
-   * `Effort.isWaiting` set.
+   * Returns a stored row extended by its computed and joined cells, valid until the next call. If `Effort.isWaiting` is
+   * set afterwards, the cells are incomplete and the caller must try again.
    */
   widen(stored: StoredRow): RowView {
     const { table, effort } = this;

@@ -54,7 +54,10 @@ export class ParentCache {
     this.effort.memoryBytes += bytes;
   }
 
-  /** Searches for the row that the child's cells refer to. They stay valid while that row is loaded. */
+  /**
+   * Looks up the parent row that the child's cells refer to. The child's cells stay valid even if the caller then loads
+   * the parent.
+   */
   find(child: Cells): StoredRow | undefined {
     const { parent, places, effort } = this;
     let key = '';

@@ -7,13 +7,19 @@ import type { Count } from '../plan/program.ts';
 import { ChildScan } from './child-scan.ts';
 import type { RelatedTables } from './related-tables.ts';
 
-/** Counts that took at least this many rows are remembered, up to a number of them. */
+/**
+ * A count is cached if computing it examined at least `rememberedRowsMin` rows. The cache holds at most `rememberedMax`
+ * counts.
+ */
 const rememberedRowsMin = 16;
 const rememberedMax = 4_096;
 /** Memory of a remembered count, apart from its key. */
 const rememberedBytes = 64;
 
-/** Counts the related rows of one row at a time. Like a probe, it can pause, and continues when it is asked again. */
+/**
+ * Counts the related rows of one row at a time. If the work slice ends first, it pauses, and resumes on the next call
+ * for the same row.
+ */
 export class RelatedCounter {
   private readonly key: readonly number[];
   private readonly effort: Effort;
@@ -44,8 +50,8 @@ export class RelatedCounter {
     cells.bytesRead = 0;
     const count = children.count(cells, prefix);
     const rows = effort.relatedRows - relatedRows;
-    // Charge the related rows to the limit on expressions. The counts for a page's rows run outside any scan, whose
-    // limit would cover them.
+    // Charge the related rows to the limit on expressions. A scan's limit is not enough, because the counts shown in a
+    // page can be computed after the scan has ended.
     effort.computedRows += Math.max(rows, (cells.bytesRead * rowsExaminedMax) / charactersExaminedMax);
     this.examined += rows;
     if (effort.isWaiting) return 0;

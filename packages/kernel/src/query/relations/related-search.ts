@@ -9,15 +9,19 @@ import type { Offer, Sink } from '../scan/scan.ts';
 import { type Found, type Search, search, type Source } from '../scan/search.ts';
 import { RelatedTest } from './related-test.ts';
 
-// A test of related rows can be answered from either end: by probing each row, or by finding the related rows that
-// match and listing their keys in an `in`, which the planner can narrow by. Nothing tells in advance which is cheaper,
-// so both take turns. The search that probes starts again whenever a list is complete.
+// A condition such as `customer.country` on orders can be answered in two ways. Probing scans the orders and looks up
+// each customer. Listing finds the matching customers and turns their keys into an `in` condition, for which an index
+// can be used. Nothing tells in advance which is cheaper, so both take turns. Whenever a list is complete, the probing
+// search restarts with it.
 
 /** Work of the first turn, which is enough to read a few rows by key. Turns then double, up to a slice. */
 const firstTurnWork = 256;
-/** Tests of one search whose keys are listed. */
+/** The most conditions on related rows that one search tries to turn into lists of keys. */
 const listedTestsMax = 8;
-/** In the log, the work that one search may spend on lists: as much as on its own rows. */
+/**
+ * The most work that a search in the log may spend on listing the keys of related rows. It equals the work of looking
+ * up `rowsExaminedMax` rows.
+ */
 const listingWorkMax = rowsExaminedMax * lookupWork;
 /** Memory of a listed value and of its key range, apart from their text. */
 const listedValueBytes = 256;
@@ -31,7 +35,7 @@ interface Held {
 class KeyLists implements Sink {
   readonly places: readonly number[];
   readonly isSatisfied = (): boolean => this.isTooLong;
-  /** By key part. */
+  /** For each column, the values found so far, keyed by their key encoding. */
   readonly lists: readonly Map<string, Comparable>[];
   isTooLong = false;
   private readonly columns: readonly Column[];

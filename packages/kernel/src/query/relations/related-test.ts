@@ -24,7 +24,10 @@ export class RelatedTest implements ProbedTest {
   readonly relation: Relation;
   /** Compiled against the related table. */
   readonly predicate: Predicate;
-  /** The result for a row without a parent. A path then has the value null, which its condition may accept. */
+  /**
+   * The result for a row that has no parent. A path such as `customer.name` is then null, so this is true if the
+   * condition accepts null.
+   */
   readonly ifMissing: boolean;
   private verdicts: Verdicts | undefined;
 
@@ -42,7 +45,10 @@ export class RelatedTest implements ProbedTest {
     return this.tables.source(this.relation.table);
   }
 
-  /** Scans take turns, so each needs a probe of its own. They share what is known about parents. */
+  /**
+   * Creates the evaluator for one scan. A query's scans run interleaved, so each needs its own, but they share the
+   * cached result for each parent row.
+   */
   probe(): Probe {
     if (this.relation.isMany) return childProbe(this);
     const { table, effort } = this.source;

@@ -15,7 +15,10 @@ import { RelatedTest } from './related-test.ts';
 
 type Compiled = Result<Predicate, KernelError>;
 
-/** A test of the row at the end of the steps, as a test of the row at their start. */
+/**
+ * Turns a predicate on the table that `steps` lead to into a predicate on `from`, by wrapping it in one `RelatedTest`
+ * per step.
+ */
 function through(
   tables: RelatedTables,
   from: QueryTable,

@@ -38,10 +38,13 @@ import type { RelatedTables } from './related-tables.ts';
 
 /** Bytes that a related row, or the member that holds it, counts for beyond its names and values. */
 const nestingBytes = 8;
-/** No list of this length fits in a page, so it serves as no limit. */
+/** The limit for a list of related rows that has none of its own. That many rows can never fit in a page. */
 const unlimited = queryReplyBytesMax / nestingBytes;
 
-/** What leads to one row's related rows: the start of their keys, or else a condition. Null if a reference is null. */
+/**
+ * How to find one row's related rows: a key prefix if an index or the primary key leads to them, or else a predicate.
+ * Null if the row's reference is null.
+ */
 type Link = string | Predicate | null;
 
 /** One relation of a `with`, prepared for all rows. */
@@ -52,12 +55,21 @@ class Level {
   readonly source: Source;
   private readonly prepared: Prepared;
   private readonly from: QueryTable;
-  /** The places of the link's columns in the related table, and in `from`. */
+  /**
+   * The columns on which the tables are joined: `linked` has their indexes in the related table, and `linking` in
+   * `from`.
+   */
   private readonly linked: readonly number[];
   private readonly linking: readonly number[];
-  /** Undefined unless the caller wants to know the links. */
+  /**
+   * The values of the join columns for each lookup so far, by key prefix. They are collected only if the caller has set
+   * `Effort.followed`.
+   */
   private readonly links: Map<string, Row> | undefined;
-  /** Undefined if the reference's index is not available, as can happen in the past. */
+  /**
+   * The scan that is reused for each row's related rows. Undefined if the reference's index is unavailable, as it can
+   * be in a query with `at`.
+   */
   private readonly planned: { route: LinkRoute; selection: Selection; scan: Scan } | undefined;
 
   constructor(name: string, from: QueryTable, relation: Relation, rows: PreparedRows, nested: readonly Level[]) {
@@ -158,10 +170,13 @@ function prepareLevels(related: RelatedTables, from: QueryTable, wanted: With): 
   return ok(levels);
 }
 
-/** The levels that lead to the rows with which the page became too large. */
+/** The chain of nested `with` relations that was being read when the page became too large. */
 type Overflow = Level[];
 
-/** The names that lead to the innermost list among them, which is the one to limit. */
+/**
+ * The dotted path to the innermost to-many relation in `levels`, such as `orders.lines`. The error advises limiting
+ * that relation.
+ */
 function listPath(levels: Overflow): string {
   const end = levels.findLastIndex(({ relation }) => relation.isMany) + 1 || levels.length;
   return levels
@@ -177,7 +192,10 @@ export class WithRows {
   private readonly effort: Effort;
   /** Bytes of the page so far. */
   private bytes = 0;
-  /** In the log, all levels together may examine as much as the query itself. */
+  /**
+   * Limits on `effort.examined` and `effort.bytesRead` for a query in the log. All relations of the `with` together get
+   * the same allowance as the main query.
+   */
   private examinedMax = 0;
   private bytesReadMax = 0;
 
@@ -255,8 +273,8 @@ export class WithRows {
   }
 }
 
-// The related rows of one row agree in the columns of the link. A map whose keys start with those columns is therefore
-// planned once, for the rest of its keys, and each row only supplies the prefix.
+// All related rows of one row have the same values in the join columns. So a scan of an index that starts with those
+// columns is planned once, for the rest of its key, and each row only supplies the key prefix.
 
 /** A route with one leg, whose range is set for each row. */
 interface LinkRoute extends Route {
@@ -264,7 +282,7 @@ interface LinkRoute extends Route {
   readonly rest: KeyRange;
   /** Whether the prefix is the whole key of the only row. */
   readonly isByKey: boolean;
-  /** Higher is better. */
+  /** How good the route is compared with those of other indexes. The highest rank wins. */
   readonly rank: number;
 }
 
@@ -276,10 +294,12 @@ function routeBehind(source: Source, prepared: Prepared, linked: readonly number
   const accesses = [{ ...access, places: access.places.filter(isFree) }];
   const { orderedColumns, descending } = plan({ ...source, accesses }, { predicate, order })[0] as Route;
   const { ranges, score, isExact } = new Bounds(predicate).narrow(access.places.slice(linked.length));
-  // One row has few related rows, so a single range around them costs less than a search for each.
+  // Scan one range that spans all the condition's ranges. A row has few related rows, so that costs less than seeking
+  // to each range.
   const rest = { low: ranges[0]?.low ?? '', high: ranges.length === 0 ? '' : ranges.at(-1)?.high };
   const unordered = order[orderedColumns];
-  // With a limit, the order is worth more than a range, but less than an equality.
+  // If the query has a limit, a route in the wanted order ranks above one that a range narrows, but below one that an
+  // equality narrows.
   const orderRank = (unordered === undefined ? 3 : Math.min(orderedColumns, 1)) / (query.limit === undefined ? 4 : 1);
   return {
     legs: [{ access, ranges: [], filter: isExact && ranges.length === 1 ? null : predicate }],

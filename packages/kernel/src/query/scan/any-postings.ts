@@ -5,7 +5,10 @@ import { endKey, type Postings, reaches } from './postings.ts';
 
 // A search with `match: 'any'` ranks as BM25 does. A term is one of its words or prefixes, and is known by its number.
 
-/** The share of a row at which a term has half of its greatest score. */
+/**
+ * A term gets half of its greatest possible score when its share, or prominence in the row (see `sharesOf`), has this
+ * value.
+ */
 const halfShare = 0.25;
 /** Scores are integers, so that their sum does not depend on its order. */
 const scoreScale = 4_096;
@@ -29,7 +32,10 @@ export function termScore(rarities: string, term: number, weight: number): numbe
 export class AnyPostings implements Postings {
   key = '';
   weight = 0;
-  /** The terms of the current row. During a move to another row, those whose lists must still step. */
+  /**
+   * The numbers of the terms that the current row contains. While `step` is unfinished, it holds the terms whose lists
+   * have yet to advance.
+   */
   readonly terms: number[];
   private readonly lists: readonly Postings[];
   private readonly rarities: string;

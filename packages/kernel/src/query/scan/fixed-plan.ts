@@ -10,11 +10,11 @@ import { type Access, type Route, routesFor, seek } from '../plan/routes.ts';
 import { obviousRoute, planningWork, type Source } from './search.ts';
 import { afterOf } from './selection.ts';
 
-// Most queries list the rows with given values in an index's first columns, in that index's order. The planner takes
-// the same route for all values, so it runs once for such a form. Each query is charged the same work, so no outcome
-// shows whether it has run.
+// Most queries list the rows with given values in an index's first columns, in that index's order. The planner picks
+// the same route whatever the values are, so the plan is cached for each form of query. A query that uses a cached plan
+// is still charged the planning work, so the cache cannot change an outcome.
 
-/** What the planner has found for a form. */
+/** The cached plan for queries that differ only in the values of their `where`. */
 interface FixedPlan extends Pick<Prepared, 'order' | 'totalOrder' | 'shown' | 'cursorStart'>, Omit<Route, 'legs'> {
   readonly accessIndex: number;
   /** The places of the condition's columns, in the order of the access. */
@@ -39,10 +39,16 @@ function isPlain(query: Query, { effort }: Source): boolean {
   return (search ?? groupBy ?? aggregates ?? having ?? computed ?? offset ?? at) === undefined;
 }
 
-/** The plan is undefined until it has been sought, and null if the route depends on the values. */
+/**
+ * The cache slot for a form of query. Its `plan` is undefined until the planner has run, and null if the route depends
+ * on the values and so cannot be cached.
+ */
 const slotOf = oncePerForm(['orderBy', 'select'], () => ok({ plan: undefined as FixedPlan | null | undefined }));
 
-/** The key part of a condition that is one value of the column. */
+/**
+ * The key encoding of a condition that is a plain value, as in `{ id: 5 }`. Undefined for any other condition, and for
+ * a value that no key can hold.
+ */
 function partOf({ type, nullable }: Column, given: unknown, version: number): string | undefined {
   if (typeof given === 'object' || type === 'json') return undefined;
   const cell = soughtCell(type, given as Value, version);
@@ -91,7 +97,10 @@ export function withFixedPlan(state: QueryState, source: Source, query: Query): 
   return slot.ok && slot.value.plan ? withValues(slot.value.plan, state, source, query, parts) : null;
 }
 
-/** `parts` are the key parts of the condition, by place. Null if the cursor is not this query's. */
+/**
+ * Completes a cached plan with one query's values. `parts` holds their key encodings, by column index. Null if the
+ * cursor belongs to another query.
+ */
 function withValues(
   plan: FixedPlan,
   state: QueryState,

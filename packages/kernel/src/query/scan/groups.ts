@@ -15,7 +15,7 @@ import type { Offer, Sink } from './scan.ts';
 const bigintWork = 64;
 const bigintSumBytes = 400;
 
-/** The digits of a text up to this length are a safe integer. */
+/** A decimal of at most this many characters is a safe integer once its point is removed. */
 const shortLengthMax = 15;
 const powersOfTen = Array.from({ length: shortLengthMax }, (_, exponent) => Number(`1e${exponent}`));
 
@@ -90,7 +90,10 @@ class DecimalSums {
 /** Memory of a minimum or maximum, apart from its text. */
 const extremeBytes = 24;
 
-/** A fold with its first slot among a group's numbers. Slot 0 counts the group's rows. */
+/**
+ * An aggregate with `slot`, the offset of its running totals within each group's part of `Groups.numbers`. Slot 0
+ * counts the group's rows.
+ */
 interface Slotted extends Fold {
   readonly slot: number;
 }
@@ -120,9 +123,15 @@ export class Groups implements Sink {
   private readonly by: readonly number[];
   private readonly folds: readonly Slotted[];
   private readonly effort: Effort;
-  /** Both tables are made on demand, because that takes longer than a short aggregation. */
+  /**
+   * Numbers the groups by their `groupBy` values. Like `distinct`, it is created on first use, because creating a
+   * `KeyTable` takes longer than a short aggregation.
+   */
   private keys: KeyTable | null = null;
-  /** The values seen by `countDistinct`, owned by their slot. */
+  /**
+   * The values that `countDistinct` has seen. Each is stored with its slot in `numbers`, which keeps groups and
+   * aggregates apart.
+   */
   private distinct: KeyTable | null = null;
   private readonly slotsPerGroup: number;
   private numbers: Float64Array;
@@ -235,7 +244,8 @@ export class Groups implements Sink {
     const high = this.numbers[slot + 1] as number;
     const low = this.numbers[slot + 2] as number;
     const remainder = this.remainders.get(slot);
-    // One division of exact operands is correctly rounded. Adding 0 turns -0 into 0.
+    // Use plain floating-point arithmetic if one double holds the sum exactly, because a single division rounds
+    // correctly. Adding 0 turns -0 into 0.
     if (
       remainder === undefined &&
       low === 0 &&

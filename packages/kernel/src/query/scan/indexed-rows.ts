@@ -7,7 +7,7 @@ import type { Page } from '../../storage/pages/page.ts';
 import type { RecordMap } from '../../storage/pages/record-map.ts';
 import type { RangeEnd } from './range-end.ts';
 
-/** Rows that are fetched together: about as many misses as a processor can wait for at once. */
+/** The most rows that are looked up together: about as many CPU cache misses as a processor can have outstanding. */
 const batchRowsMax = 24;
 /**
  * Rows are fetched in batches only from a table of at least this size. A smaller one mostly stays in the processor's
@@ -27,7 +27,7 @@ export class IndexedRows {
   private readonly rows: RecordMap<unknown>;
   private readonly cursor: RecordCursor;
   private readonly end: RangeEnd;
-  /** Null if the rows are found one by one. */
+  /** The table's pages, for looking up rows in batches. Null if they are looked up one by one. */
   private readonly tree: PageTree | null;
   /** The current batch, and how many of its rows have been returned. */
   private keys: readonly string[] = [];

@@ -20,7 +20,7 @@ const [startField, ownerField, hashField, nextField, fields] = [0, 1, 2, 3, 4];
 export class KeyTable {
   size = 0;
   private bytes = new Uint8Array(64);
-  /** Ends with the start of the next key. */
+  /** `fields` numbers for each key. One further entry holds the offset at which the next key's bytes will start. */
   private keys = new Int32Array(2 * fields);
   /** The first key of each bucket, plus one. */
   private buckets = new Int32Array(16);
@@ -39,8 +39,8 @@ export class KeyTable {
   }
 
   /**
-   * The number of the key made of these cells, which is the former `size` if it is new. Keys of different owners
-   * differ.
+   * Returns the number of the key made of these cells, and adds the key with the next number if it is new. `owner` is a
+   * namespace: equal cells with different owners are different keys.
    */
   add(owner: number, cells: Cells, places: readonly number[]): number {
     const { data, offsets } = cells;

@@ -6,7 +6,8 @@ import type { RecordMap } from '../../storage/pages/record-map.ts';
 import { type Effort, lookupWork } from '../plan/effort.ts';
 import { entriesPerWork } from './scan.ts';
 
-// Lists of rows in key order. They copy their entries in batches, because no cursor over pages outlasts a pause.
+// Posting lists for text search: the rows that contain a word, in key order. A list copies index entries in batches,
+// because a cursor into the index becomes invalid when the query pauses.
 
 /** Above every row key. */
 export const endKey = '\u0100';
@@ -17,7 +18,10 @@ export interface Postings {
   readonly weight: number;
   /** In a search for any of several terms, the indexes of the terms that the current row contains. */
   readonly terms?: readonly number[];
-  /** Takes a short step towards the first row at or above `target`, or only above it. Returns whether it is there. */
+  /**
+   * Does a small amount of work towards the first row at or above `target`, or strictly above it with `isAbove`.
+   * Returns false if it must be called again to get there.
+   */
   step(target: string, isAbove: boolean): boolean;
 }
 
@@ -25,10 +29,14 @@ export const reaches = (key: string, target: string, isAbove: boolean): boolean 
   isAbove ? key > target : key >= target;
 
 /**
- * A batch doubles while a search uses its entries, and halves while it skips them. A prefix has many batches at once.
+ * How many index entries a list copies at once. The number doubles while a search uses the entries, and halves while it
+ * skips them. The maximum is lower for a prefix, which holds a batch for each of its words.
  */
 const batchEntries = { min: 4, max: 256, maxInPrefix: 32 } as const;
-/** A search that has stopped at one in this many entries gains nothing by skipping. */
+/**
+ * A batch counts as well used if the search stopped at one in this many of its entries. Reading on is then no slower
+ * than seeking.
+ */
 const denseEntries = 16;
 /** Memory of a list, and of a held row apart from its key. */
 const listBytes = 384;
@@ -66,7 +74,7 @@ export class WordPostings implements Postings {
   private keys: string[] = [];
   private weights: number[] = [];
   private next = 0;
-  /** The rows of this batch at which it has stopped. */
+  /** At how many rows of the current batch `step` has stopped. */
   private stops = 0;
   private bytes = 0;
 
@@ -130,7 +138,7 @@ export class WordPostings implements Postings {
   }
 }
 
-/** The prefix as a whole word counts double. */
+/** The extra weight of a word that equals the typed prefix, so that it counts twice as much as a longer word. */
 export const bonusOf = ({ typed }: Prefix, word: string): number => (word === typed ? weightPerDoubling : 0);
 
 /** The rows that have a word with a prefix. The best such word counts. */
@@ -141,7 +149,10 @@ export class PrefixPostings implements Postings {
   private readonly prefix: Prefix;
   private readonly effort: Effort;
   private readonly lists = new Heap<Postings>((a, b) => a.key < b.key || (a.weight > b.weight && a.key === b.key));
-  /** Where the words that have no list yet begin, or null if there are none. */
+  /**
+   * The index key at which to look for the next word with this prefix, or null once every such word has a list in
+   * `lists`.
+   */
   private unlisted: string | null;
   /** The prefix's range that `unlisted` is in. */
   private range = 0;
@@ -197,7 +208,7 @@ export class Intersection {
   score = 0;
   private readonly lists: Postings[];
   private turn = 0;
-  /** The lists that are known to have the row. */
+  /** How many of the lists are known to contain the row `key`. */
   private agreed = 0;
   private isAbove = true;
 

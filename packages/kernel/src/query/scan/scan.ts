@@ -19,7 +19,10 @@ export interface Offer {
   row(): StoredRow;
 }
 
-/** Takes each row as it is, so that a scan without a filter need not locate any cells. */
+/**
+ * A receiver of whole rows. A scan without a filter can add rows to it without locating their cells, which is faster
+ * than `Sink.take`.
+ */
 export interface RowList {
   /** The keys of the rows that it has taken. Without `needsAllKeys`, a scan may leave out all but the last. */
   readonly keys: string[];
@@ -36,7 +39,7 @@ export interface Sink {
   readonly places: readonly number[];
   /** Whether all further rows are unwanted. Only a route in the sink's order can end early. */
   readonly isSatisfied: (() => boolean) | null;
-  /** A scan may use it in place of `take`. */
+  /** If set, a scan without a filter may add rows to this list instead of calling `take`. */
   readonly list?: RowList | undefined;
   take(offer: Offer): void;
 }
@@ -57,7 +60,10 @@ export class Scan implements Offer {
   private readonly sink: Sink | null;
   private readonly effort: Effort;
   private legIndex = -1;
-  /** A leg uses one of these two, unless it only counts keys. */
+  /**
+   * The current part of the route either tests its rows with `matcher` or adds them straight to `list`. It uses neither
+   * if it only counts keys.
+   */
   private matcher: Matcher | null = null;
   private list: RowList | undefined = undefined;
   /** The current leg's remaining ranges. The next one is last. */
@@ -66,7 +72,10 @@ export class Scan implements Offer {
   private isInterruptible = true;
   /** Whether cache misses paused it within a range. The seek that resumes it then counts for no work. */
   private isInterrupted = false;
-  /** The current row: a record, or for a table of objects its key and value. */
+  /**
+   * The current row: a packed record at `at` in `memory`, or its key and value in `object` if the table's rows are not
+   * packed.
+   */
   private memory: Memory | null = null;
   private at = 0;
   private object: readonly [string, StoredRow] | null = null;
@@ -96,7 +105,8 @@ export class Scan implements Offer {
 
   /**
    * Continues until the scan is done, the slice or a limit is used up, or its cost has reached `costMax`. Cache misses
-   * can interrupt it too, but only after a row or a range, so that it advances with any cache.
+   * can interrupt it too, but only after it has finished a row or a range, so that it makes progress however small the
+   * cache is.
    */
   advance(costMax: number, isInterruptible = true): void {
     this.isInterruptible = isInterruptible;
@@ -267,7 +277,10 @@ export class Scan implements Offer {
     return (effort.relatedRows === 0 && !effort.isWaiting) || this.countRelated();
   }
 
-  /** Returns false if the row is still undecided. */
+  /**
+   * Charges the related rows that the current row's test has read to this scan. Returns false if that test has paused,
+   * so the row must be offered again.
+   */
   private countRelated(): boolean {
     const { effort } = this;
     const { relatedRows, isWaiting } = effort;

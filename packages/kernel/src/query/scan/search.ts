@@ -28,7 +28,7 @@ export interface AddedColumns {
 
 export interface Source<Added = AddedColumns> {
   readonly table: QueryTable;
-  /** The primary key first. */
+  /** The ways to reach the table's rows: the primary key first, then its indexes. */
   readonly accesses: readonly Access[];
   readonly effort: Effort;
   readonly joins?: Added;
@@ -115,12 +115,15 @@ class Candidate<S extends Sink> {
     return this.keys.cost + (this.isOrdered ? 0 : this.wanted.sortWork);
   }
 
-  /** Whether all its rows can be read within the limit. */
+  /** Whether the route's keys have all been counted, and its rows are few enough for the query's limits. */
   get fits(): boolean {
     return this.keys.isDone && !this.keys.isOverLimit;
   }
 
-  /** Returns true once the sink has everything it needs. */
+  /**
+   * Starts or continues scanning the route's rows, up to a cost of `costMax`. Returns true once the sink has all the
+   * rows that it needs.
+   */
   *follow(costMax?: number): Steps<boolean> {
     const { table, effort, joins } = this.source;
     const sink = this.attempt?.sink ?? this.wanted.sinkFor(this.route);
@@ -138,7 +141,10 @@ function least<T>(items: readonly T[], measure: (item: T) => number): T | undefi
   return best;
 }
 
-/** The narrowest route that can end early. */
+/**
+ * The most selective of the routes that find rows at least partly in the wanted order, and so can stop once the page is
+ * full.
+ */
 const earlyRoute = (routes: readonly Route[], { order }: Wanted): Route | undefined =>
   least(
     routes.filter(({ orderedColumns }) => orderedColumns > 0),
@@ -175,7 +181,7 @@ function* choose<S extends Sink>(
   }
 }
 
-/** Text that counts as one row against the limits of an op's queries. */
+/** This many bytes of compared text count as one row examined against the limits of an op's queries. */
 export const bytesPerRow = charactersExaminedMax / rowsExaminedMax;
 
 function tooExpensive(

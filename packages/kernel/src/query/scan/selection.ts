@@ -31,7 +31,10 @@ export function afterOf({ table, order, after }: Prepared): After | undefined {
   return parts;
 }
 
-/** Fetches a row again after each pause, until its counts are complete. */
+/**
+ * Fetches a row whose computed columns may count related rows. Counting can pause, so it yields and fetches again until
+ * the counts are complete.
+ */
 export function* awaitRow(fetch: (key: string) => StoredRow, key: string, effort: Effort): Steps<StoredRow> {
   for (;;) {
     if (effort.isWaiting) {
@@ -67,10 +70,10 @@ export class Selection implements Sink, RowList {
   private after: After | undefined;
   /** The memory of the entries that `finish` has taken from the heap. */
   private sortedBytes = 0;
-  /** The row that sorts last is first. Null if the rows arrive in order. */
+  /** The best rows so far, as a heap whose root is the row that sorts last. Null if the rows arrive in order. */
   private readonly heap: Entry[] | null;
   private readonly heapMax: number;
-  /** The rows of the offset that have arrived in order. */
+  /** How many rows have been skipped for `offset`, if the rows arrive in order. */
   private skipped = 0;
 
   /** The rows arrive sorted by the first `orderedColumns` of `totalOrder`. */

@@ -14,7 +14,8 @@ import type { Effort } from '../plan/effort.ts';
 import { Groups } from './groups.ts';
 import type { Offer } from './scan.ts';
 
-// A period of time is grouped as a column after the table's last, whose cell is computed for each row.
+// To group by a period such as a day or month, the query appends a column to the table. For each row, it holds the
+// start of the period that contains the row's timestamp.
 
 interface Period {
   /** The places of the timestamp, and of the start of its period. */

@@ -328,7 +328,8 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
 
 /**
  * The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. The columns about
- * failures appear while the tenant has one, or if the query names them, so that other rows look as in earlier releases.
+ * failures appear only if the tenant has a failed timer or the query names them, so that other results look as in
+ * earlier releases.
  */
 export function visibleTimers(
   state: Catalogue & { readonly timersVersion?: number },
@@ -353,7 +354,7 @@ const workColumns = [
   column('retryingTimers', 'int'),
 ];
 
-/** Whether a query of `$tenants` selects a column about due work. Only such a query sees them. */
+/** Whether a query of `$tenants` names one of `workColumns` in `select`. Other queries do not see those columns. */
 export const selectsTenantWork = (select: readonly string[] = []): boolean =>
   workColumns.some(({ name }) => select.includes(name));
 
@@ -391,7 +392,10 @@ export function systemTable(state: Catalogue, name: Catalogued, tenantId: number
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }
 
-/** The json columns whose default is a string. `showDefault` lists objects and arrays as strings too. */
+/**
+ * The names of the json columns whose default is a string. A client needs them to tell such a default from an object or
+ * array, which `showDefault` also shows as a string.
+ */
 const showStringDefaults = ({ columns }: TableState): JsonValue =>
   columns.filter((each) => each.type === 'json' && typeof each.default === 'string').map(({ name }) => name);
 

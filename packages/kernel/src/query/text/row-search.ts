@@ -12,7 +12,10 @@ import { advanceScan, plan, type Source } from '../scan/search.ts';
  * usually faster.
  */
 const turnWork = { index: 1_024, rows: 512 } as const;
-/** A route with more rows is given up, which bounds the wasted work and the memory. */
+/**
+ * The most rows that a `RowSearch` reads through one index before it abandons that index. This bounds the wasted work
+ * and the memory.
+ */
 const rowsMax = 2_048;
 /** A route is also given up if one of its rows has more characters than this, because splitting a text cannot pause. */
 const textLengthMax = 2 * sliceWork;
@@ -47,7 +50,10 @@ export class RowSearch {
     this.predicate = predicate;
   }
 
-  /** Returns the matches once a route has ended. They must still be tested against `where`. */
+  /**
+   * Scans one of the candidate routes for a turn. Returns the rows that match the text once a route has been read to
+   * its end, or else undefined. The caller must still test them against `where`.
+   */
   *takeTurn(): Steps<Match[] | undefined> {
     const { effort } = this.source;
     const attempts = (this.attempts ??= this.start());

@@ -21,12 +21,12 @@ import { RowSearch, withoutFilters } from './row-search.ts';
 // answer.
 
 /**
- * After this much work, a search tries once to narrow by another index, which must have at most this many rows for
- * `where`.
+ * After `afterWork`, a text search tries once to restrict its matches to the rows that an ordinary index gives for
+ * `where`. It does so only if those are at most `rowsMax`.
  */
 const narrowing = { afterWork: 8_192, rowsMax: 2_048 } as const;
 
-/** Takes matches without their rows. */
+/** Receives the keys and scores of matches, without reading their rows. */
 interface Collector {
   wants(match: Scored): boolean;
   add(match: Intersection): void;
@@ -99,7 +99,8 @@ function* findMatches(source: Source, words: SoughtWords, filter: Predicate, int
     } else if (advance(source, matches, collector, byRows?.turnAt ?? Number.POSITIVE_INFINITY)) {
       if (collector !== null && !isFiltered) collector.add(matches);
       else yield* offerRow(source, scan, matches.key);
-      // Try narrowing only after a match. The loop's other stops depend on the cache, and the plan must not.
+      // Consider narrowing by another index only here, right after a match. The loop also stops on cache misses, but
+      // the plan must not depend on the cache.
       if (effort.work > narrowAt) {
         narrowAt = Number.POSITIVE_INFINITY;
         yield* narrow(source, filter, matches);
@@ -157,7 +158,8 @@ export function* selectText(
   const { effort } = source;
   const { query, predicate, totalOrder, limit, offset, after } = prepared;
   if (!isRanked(query)) return yield* searchText(source, words, predicate, new Selection(prepared, 0, effort));
-  // A cursor keeps the rarities of the first page, so that later writes move no other row across it.
+  // Later pages reuse the first page's term rarities, which the cursor stores. Computing them again after a write could
+  // change the scores of unrelated rows, and so skip or repeat them.
   if (words.isAny)
     words.rarities = after?.order[0]?.slice(scoreBytes) ?? (yield* findRarities(source, words, predicate));
   // One more row shows whether another page follows.
