@@ -39,7 +39,10 @@ export function addProjectOptions(command: Command): void {
     .option('--external <a,b>', 'leave these packages out of the release, like native ones');
 }
 
-/** Changes nothing. `endpoints` selects a running cluster. */
+/**
+ * Finds the application that a drill will run, without changing anything. With `endpoints`, that is the release
+ * deployed on that cluster, and otherwise the local project.
+ */
 export async function drillProject(
   context: Context,
   flags: ProjectFlags,
@@ -96,7 +99,8 @@ async function servedModule(
     );
   const { crons } = exports;
   const canReachOutside = actions.length + routes.length > 0;
-  // Use one of the site's own names, because sign-in does not trust the address of a tunnel.
+  // Take the host name for requests from the site's origins or a node's real address. The drill may connect through an
+  // ssh tunnel, whose address the application's sign-in does not trust.
   const site = outline.origins[0] ?? login?.urls.find((url) => !endpoints.urls.includes(url));
   return {
     release: hash,

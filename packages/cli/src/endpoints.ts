@@ -15,7 +15,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface EndpointFlags {
   readonly cluster?: string;
-  /** What `--cluster` has led to. The other flags are already part of it. */
+  /** The endpoints and credentials taken from the `--cluster` directory, with the other flags already applied. */
   readonly login?: Endpoints;
   readonly endpoints?: string;
   readonly tokenFile?: string;
@@ -64,14 +64,15 @@ function givenUrls(flag: string | undefined, env: Environment): Urls | null {
 export const hasGivenEndpoints = (flags: EndpointFlags, env: Environment): boolean =>
   givenUrls(flags.endpoints, env) !== null;
 
-/** The flag, else the variable, else the local dev cluster. */
+/** The endpoints from `--endpoints`, or else from KIMBERLITE_ENDPOINTS, or else those of the local dev cluster. */
 export const chooseEndpoints = (flag: string | undefined, env: Environment, directory: string): Urls =>
   givenUrls(flag, env) ?? localDevCluster(directory);
 
 const hasTls = (url: string): boolean => url.startsWith('wss:');
 
 /**
- * Chooses the token and CA in the same order. The dev cluster's files are never used for endpoints that a user gave.
+ * Chooses the endpoints, token and CA. Each comes from its flag, or else its environment variable, or else the local
+ * dev cluster. The dev cluster's token and CA are never used for endpoints that the user gave.
  */
 export function resolveEndpoints(flags: EndpointFlags, env: Environment, directory: string): Endpoints {
   if (flags.login !== undefined) return flags.login;

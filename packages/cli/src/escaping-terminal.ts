@@ -3,7 +3,8 @@ import type { Terminal } from './terminal.ts';
 
 const clearLine = '\r\u001b[K';
 /**
- * Text is split at what the CLI itself may write: newlines, and with colours on, bold, dim and the foreground colours.
+ * The control sequences that are not escaped, because the CLI writes them itself: newlines and, if colours are on, the
+ * codes for bold, dim and foreground colours.
  */
 const plainLayout = /(\n)/;
 const colouredLayout = /(\n|\u001b\[(?:1|2|22|3[1-69])m)/;

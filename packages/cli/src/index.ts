@@ -25,7 +25,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     directory: process.cwd(),
     stdin: () => process.stdin,
   });
-  // A stream reports an error in a later event-loop iteration.
+  // Wait one event-loop iteration, because stdout reports a failed write asynchronously.
   await new Promise((resolve) => setImmediate(resolve));
   const lost = terminal.lost();
   // The reader of a pipe may close it early, as `head` does. That is not an error.

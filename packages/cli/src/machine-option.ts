@@ -30,6 +30,8 @@ export async function requireFunctions(context: Context, path: string): Promise<
   }
 }
 
-/** Null stands for the table kernel. */
+/**
+ * Loads the custom state machine at `path`. Without a path it returns null, which selects the built-in table kernel.
+ */
 export const machineFrom = async (context: Context, path: string | undefined): Promise<LoadedMachine | null> =>
   path === undefined ? null : requireModule(context, path);

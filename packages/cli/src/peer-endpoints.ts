@@ -5,8 +5,8 @@ import type { Context } from './context.ts';
 import { devClusterIdIn, type EndpointFlags, hasGivenEndpoints, resolveEndpoints } from './endpoints.ts';
 
 /**
- * A configuration has only the peer addresses of the other nodes. Their client ports are taken to be numbered as `init`
- * numbers them, or else to equal this node's.
+ * Guesses the other nodes' client endpoints, since a configuration lists only their peer addresses. It tries two ports
+ * for each: a base port plus the replica number, as `init` assigns them, and this node's own client port.
  */
 export function peerEndpoints(config: NodeConfig): readonly string[] {
   const { replica, replicas, client, advertisedClient, tlsCert } = config;
@@ -26,7 +26,8 @@ export function peerEndpoints(config: NodeConfig): readonly string[] {
 export function endpointsFor({ env, directory }: Context, flags: EndpointFlags, config: NodeConfig): Endpoints {
   if (flags.login !== undefined) return flags.login;
   const urls = peerEndpoints(config);
-  // Only `--ca` excludes the public authorities. Deployments set KIMBERLITE_CA to the cluster's own for every command.
+  // Also trust the public CAs if the node has a public certificate, unless `--ca` is given. KIMBERLITE_CA does not
+  // exclude them, because deployments set it to the cluster's own CA for every command.
   const trusting = (found: Endpoints): Endpoints =>
     flags.ca === undefined ? withPublicAuthorities(found, config) : found;
   if (hasGivenEndpoints(flags, env) || urls.length === 0 || devClusterIdIn(directory) === config.clusterId)

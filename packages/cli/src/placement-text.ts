@@ -30,7 +30,8 @@ export const holdSecondsOf = (status: StatusDocument): number | null =>
 /** Says when the primary returns to a preferred zone. Null if it is there, or none is preferred. */
 export function describePlacement(status: StatusDocument): string | null {
   const found = misplaced(status);
-  // While the lists differ the primary stays, and a warning says so.
+  // Say nothing if the nodes disagree on `primaryZones`. The primary then does not move, and a separate warning reports
+  // that.
   if (found === null || status.zoneWarnings?.some(({ code }) => code === 'primary-zones-differ')) return null;
   const { primary, zone, voter } = found;
   const seconds = primary.primaryHoldSeconds;

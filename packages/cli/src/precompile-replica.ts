@@ -6,7 +6,8 @@ import { setFlagsFromString } from 'node:v8';
  * imports those packages.
  */
 export async function precompileReplica(): Promise<void> {
-  // The large dependencies, with auth's zod, stay lazy: most of their code never runs.
+  // Load the large dependencies first, while compilation is still lazy, because most of their code never runs.
+  // `@kimberlite/auth` is here because it imports zod.
   await Promise.all([import('@kimberlite/kernel'), import('@kimberlite/wire/client'), import('@kimberlite/auth')]);
   setFlagsFromString('--no-lazy');
   await import('@kimberlite/host');

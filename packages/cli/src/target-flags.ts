@@ -12,7 +12,7 @@ export interface TargetFlags {
 /** Parses a position, which is a whole number, or a time in ISO 8601. */
 export function parseMoment(text: string, flag: '--at' | '--since' = '--at'): Until {
   if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
-  // Date.parse alone finds a year in "position 4711" too.
+  // Require an ISO date at the start, because `Date.parse` would read even "position 4711" as a year.
   const ms = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN;
   // Date.parse also accepts February 30, as a day in March, so check the day separately.
   const day = text.slice(0, 10);
@@ -20,7 +20,8 @@ export function parseMoment(text: string, flag: '--at' | '--since' = '--at'): Un
     throw new UsageFailure(
       `${flag} must be a position such as 4711 or a time such as 2026-01-31T12:00Z, not "${text}".`,
     );
-  // Date.parse drops microseconds. A time without them includes its whole millisecond.
+  // Read the microseconds separately, because `Date.parse` drops them. Missing digits are filled with 0 for --since and
+  // 9 for --at, so that the whole millisecond is included.
   const us = (/\.\d{3}(\d{1,3})/.exec(text)?.[1] ?? '').padEnd(3, flag === '--since' ? '0' : '9');
   return { type: 'timestamp', timestamp: ms * 1000 + Number(us) };
 }

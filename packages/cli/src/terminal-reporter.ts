@@ -1,7 +1,7 @@
 import type { Reporter } from '@kimberlite/tooling';
 import { line, type Terminal } from './terminal.ts';
 
-/** A terminal shows nearly every change; a log file gets an occasional line. */
+/** How often progress is redrawn on a terminal, and how often it is written as a new line to a file or pipe. */
 const drawEveryMs = 200;
 const writeEveryMs = 30_000;
 

@@ -30,7 +30,7 @@ export function processTerminal(): Terminal {
   const noColor = (process.env['NO_COLOR'] ?? '') !== '';
   let lost: NodeJS.ErrnoException | null = null;
   const lose = (error: NodeJS.ErrnoException): void => void (lost ??= error);
-  // Node's stdout keeps no record of an error, and never counts as destroyed.
+  // Remember the first write error here, because Node's stdout keeps no record of it and is never marked as destroyed.
   process.stdout.on('error', lose);
   process.stderr.on('error', () => undefined);
   // Terminals and pipes are sockets to Node. Avoid fstat: in Node 20, calling it on a pipe breaks module resolution.

@@ -5,7 +5,10 @@ import { type Endpoints, fail, isAccessCode, statusOf } from '@kimberlite/toolin
 import { type Context, printJson } from './context.ts';
 import { line } from './terminal.ts';
 
-/** Every node sends a message, because any of them may be the last one left to report a lost quorum. */
+/**
+ * Asks every node to send a test message to the webhook. All are tested, because any of them may be the only one left
+ * to report a lost quorum.
+ */
 export async function testWebhook(context: Context, endpoints: Endpoints, asJson: boolean): Promise<void> {
   const { replicas } = await statusOf(endpoints);
   const results: { readonly replica: number; readonly problem: string | null }[] = [];

@@ -3,7 +3,9 @@ import { toleratedLosses } from '@kimberlite/host';
 import type { AnsweredRow, StatusDocument } from '@kimberlite/tooling';
 import { impairmentOf, primaryRow } from '@kimberlite/wire';
 
-/** A voter that could not stand in for another one now. `problem` continues the sentence "Replica N". */
+/**
+ * A voter that is too unhealthy to count towards a quorum now. `problem` is worded to follow "Replica N" in a sentence.
+ */
 export interface ImpairedVoter {
   readonly replica: number;
   readonly problem: string;

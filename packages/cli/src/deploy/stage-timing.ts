@@ -76,7 +76,7 @@ function changeTiming(table: string, column: ColumnShape, change: ColumnChange):
 function alterationTiming(command: AlterTable, { shapes }: PlannedTables): Timing {
   const { table, add, change = {}, addReferences = {}, addChecks = {} } = command;
   const columns = shapes.get(table)?.columns ?? new Map<string, ColumnShape>();
-  // A plan changes one column per command.
+  // Only the first change needs examining, because a migration's plan changes one column per command.
   const [changed] = Object.entries(change);
   if (changed !== undefined) return changeTiming(table, columns.get(changed[0]) as ColumnShape, changed[1]);
   if (add !== undefined) {
@@ -110,15 +110,16 @@ export function commandTiming(command: Command | undefined, tables: PlannedTable
 /** When in a deploy a backfill may write its values. */
 export function fillTiming({ table, backfill = {}, where }: Step, { shapes }: PlannedTables): Timing {
   const own = named(table, Object.keys(backfill));
-  // A condition can follow references into any table.
+  // A backfill with a `where` depends on every table, because its condition can follow references into any of them.
   const read = where === undefined ? [table] : [...shapes.keys()];
   const needs = [...own, ...read.flatMap((each) => aspects(each, 'rows', 'rules'))];
   return { phase: phases.add, changes: [...own, ...aspects(table, 'rows')], needs };
 }
 
 /**
- * Goes by the names in the step, not by its work. A `drop` of a missing column has no work, but would remove a column
- * that a later change adds under that name.
+ * When in a deploy a migration step may run. Its dependencies come from the names that it mentions, even if it has
+ * nothing to do. For example, a `drop` of a missing column must still run before a later change adds a column of that
+ * name.
  */
 export function stepTiming(step: Step, tables: PlannedTables): Timing {
   const { table, rename, convert, add, drop, dropIndexes, dropReferences = [], dropChecks = [] } = step;

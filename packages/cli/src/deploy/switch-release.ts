@@ -9,11 +9,11 @@ import { headOfDryRun, reportStillPublic, withdrawalsFor } from './withdraw-file
 export interface SwitchOptions {
   readonly client: Database;
   readonly endpoints: Endpoints;
-  /** Null rolls back. */
+  /** The release to deploy, or null to roll back to the previous one. */
   readonly release: (PackedRelease & { readonly guessedEdition?: string | undefined }) | null;
   /**
-   * Runs once the nodes have loaded the release on trial, and calls `confirm` before it changes tables. The function
-   * that it returns runs after the switch.
+   * Migrates the tables once the nodes have shown that they can load the release. It must call `confirm` before it
+   * changes tables. The function that it returns runs after the release has come into force.
    */
   readonly migrate: (trial: Loaded, confirm: () => Promise<void>) => Promise<() => Promise<void>>;
   readonly report: (text: string) => void;
@@ -24,7 +24,10 @@ export interface Switched {
   readonly previous: string | null;
   readonly uploadedBytes: number;
   readonly down: readonly number[];
-  /** The paths without a hash that only other releases have, and that the nodes still serve. */
+  /**
+   * The site's files that this release lacks, but that the nodes still serve from other releases. Files with a content
+   * hash in their name are not listed.
+   */
   readonly stillPublic: readonly string[];
 }
 
@@ -46,8 +49,8 @@ function targetOf(release: PackedRelease | null, head: Head): string {
 }
 
 /**
- * Loads a release on trial, and ends the trial. The nodes try one release at a time, so it fails during another's
- * deploy.
+ * For a dry run, has the nodes load a release without putting it in force. They can try only one release at a time, so
+ * this fails while a different one is being deployed, unless `takesOver` is set.
  */
 export async function tryRelease(
   { client, endpoints, release, report }: Omit<SwitchOptions, 'migrate'>,
@@ -71,12 +74,16 @@ export async function tryRelease(
     await reportStillPublic(store, headWith(id, before, release === null), trial.editions, report);
     return trial;
   } finally {
-    // The chunks stay, because the deploy that follows needs them.
+    // End the trial, unless another command began it. Keep the uploaded chunks, because a real deploy is likely to
+    // follow.
     if (!isShared) await store.writeHead({ ...before, pending: null }).catch(() => {});
   }
 }
 
-/** Puts a release in force. One write of the head does that, so this may be interrupted anywhere. */
+/**
+ * Puts a release in force. The switch is a single write to the head row of `$releases`, so this function may be
+ * interrupted anywhere.
+ */
 export async function switchRelease({ client, endpoints, release, migrate, report }: SwitchOptions): Promise<Switched> {
   const store = new ReleaseStore(client);
   const before = await store.readHead();
@@ -95,8 +102,8 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     const finish = await migrate(trial, async () => {
       await store.confirm();
       if (store.head.pending === null) return;
-      // Load the release on trial again. A long phase outlasts the trial, and the next one may leave little time to
-      // repeat it.
+      // Have the nodes load the pending release again before each phase of the migration. Their trial load may expire
+      // during a long phase, and the next phase may leave little time to repeat it.
       await awaitLoaded(endpoints, id, position);
       outcome = 'The release is not in force. What its migration has done stays, and the next deploy continues it.';
     });
@@ -106,8 +113,8 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     await store.writeHead(headWith(id, before, release === null));
     const advice = release === null ? 'Another rollback would go further back.' : 'Deploy it again to finish.';
     outcome = `Release ${shortId(id)} is in force nevertheless. ${advice}`;
-    // Write once more, because backups learn of the switch's commit from the next write. Then remove unused chunks. If
-    // either fails, the next deploy removes them.
+    // Send one more write, because backup replicas learn from the next write that the switch has committed. Then remove
+    // unused chunks. Failures are ignored, since the next deploy removes those chunks too.
     await store
       .confirm()
       .then(() => store.collect())
@@ -116,7 +123,8 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
     await finish();
     return { release: shortId(id), previous: before.kept.map(shortId)[0] ?? null, uploadedBytes, down, stillPublic };
   } catch (error) {
-    // This lets the nodes end their trial. The chunks stay, because a corrected release shares most of them.
+    // Clear the pending release, so that the nodes unload it. Keep its uploaded chunks, because a corrected release
+    // will share most of them.
     if (store.head.pending !== null) await store.writeHead({ ...before, pending: null }).catch(() => {});
     throw new CliFailure(reportOf(error), outcome);
   }

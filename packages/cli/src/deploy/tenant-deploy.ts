@@ -16,9 +16,12 @@ export interface TenantDeploy {
   readonly misfits: Readonly<Record<Role, readonly Misfit[]>>;
   /** The phases in which it has work. */
   readonly phases: ReadonlySet<number>;
-  /** Calls `confirm` right before it destroys data, because a rollback may have begun during a long backfill. */
+  /**
+   * Runs the tenant's changes of one phase. It calls `confirm` right before it destroys data, because a rollback may
+   * have begun during a long backfill.
+   */
   readonly run: (phase: number, confirm: () => Promise<void>) => Promise<Migration>;
-  /** What a failed run has changed. */
+  /** Returns descriptions of the changes that a failed `run` had already made. */
   readonly takeChanges: () => readonly string[];
   /** Runs all that remains in the migration's own order, where drops free space first. Absent if nothing is dropped. */
   readonly runDropsFirst?: ((confirm: () => Promise<void>) => Promise<Migration>) | undefined;

@@ -18,7 +18,10 @@ export interface Import {
 
 type Asked = Pick<Import, 'importer' | 'kind' | 'specifier'>;
 
-/** Resolves as the loader does under `dev`. Null for what the node supplies itself. */
+/**
+ * Resolves an import in the same way as a node's module loader does under `kimberlite dev`. Returns null for a module
+ * that the node supplies itself.
+ */
 function follow(asked: Asked, directory: string): Import | 'missing' | null {
   const { importer, kind, specifier } = asked;
   const own = (candidates: readonly string[]): Import | 'missing' => {
@@ -69,7 +72,8 @@ export async function traceModule(
       return { external: true };
     });
   };
-  // Each file is parsed by itself, because esbuild would link more strictly than the loader does.
+  // Parse each file separately. If esbuild linked them, it would refuse some imports that a node's module loader
+  // accepts.
   for (let next = [entry]; next.length > 0; ) {
     const entryPoints = next.map((path, i) => ({ in: path, out: String(i) }));
     await bundle({ entryPoints, format: 'esm', jsx: 'automatic', plugins: [{ name: 'trace', setup }] });

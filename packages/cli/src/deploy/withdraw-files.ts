@@ -6,7 +6,8 @@ import { awaitLoaded } from './ask-nodes.ts';
 import type { NodeEditions } from './edition-warnings.ts';
 import { ReleaseStore } from './release-store.ts';
 
-// Lists and withdraws the files that only earlier releases have.
+// Nodes keep serving static files that only earlier releases have. This module lists those files, and withdraws them,
+// which stops the nodes from serving them.
 
 /** The most paths to list. More would push the command's other lines off the screen. */
 const pathsShownMax = 20;
@@ -21,7 +22,7 @@ async function namesOf(store: ReleaseStore, id: string): Promise<string[]> {
   return files.flatMap(({ path }) => (path.startsWith('site/') ? path.slice('site/'.length) : []));
 }
 
-/** The paths that a withdrawal covers, and that no earlier one has. */
+/** The URL paths that this withdrawal would stop serving, without those that are already withdrawn. */
 async function pathsToWithdraw(store: ReleaseStore, head: Head, withdrawal: Withdrawal): Promise<string[]> {
   const [inForce, ...others] = head.kept;
   const names = new Set<string>();
@@ -33,7 +34,8 @@ async function pathsToWithdraw(store: ReleaseStore, head: Head, withdrawal: With
 }
 
 /**
- * Warns of the files without a hash that the nodes will serve under the head `next`, although its release lacks them.
+ * Warns of files that the next release lacks, but that the nodes will keep serving from other releases, and returns
+ * their paths. Files with a content hash in their name are not reported.
  */
 export async function reportStillPublic(
   store: ReleaseStore,
@@ -52,7 +54,10 @@ export async function reportStillPublic(
   return paths;
 }
 
-/** The withdrawals that still apply with these kept releases. The one in force serves all of its files. */
+/**
+ * The records of withdrawn files to carry into a new head row. Only those of kept, earlier releases remain, because the
+ * release in force, `kept[0]`, serves all of its files.
+ */
 export function withdrawalsFor({ withdrawn = {} }: Head, kept: readonly string[]): Pick<Head, 'withdrawn'> {
   const entries = Object.entries(withdrawn).filter(([id]) => kept.indexOf(id) > 0);
   return entries.length === 0 ? {} : { withdrawn: Object.fromEntries(entries) };
@@ -61,7 +66,10 @@ export function withdrawalsFor({ withdrawn = {} }: Head, kept: readonly string[]
 const canWithdraw = async (endpoints: Endpoints): Promise<boolean> =>
   (await statusOf(endpoints)).replicas.some((row) => row.reachable && isInForce('withdrawn-files', row.versionInForce));
 
-/** The head for a dry run's trial, which must publish no file. */
+/**
+ * The head row with which a dry run has the nodes try release `id`. Where the nodes support it, a new release's files
+ * are marked as withdrawn, so that the dry run does not publish them.
+ */
 export async function headOfDryRun(endpoints: Endpoints, head: Head, id: string): Promise<Head> {
   const hides = !head.kept.includes(id) && (await canWithdraw(endpoints));
   return { ...head, pending: id, ...(hides && { withdrawn: { ...head.withdrawn, [id]: 'all' } }) };
@@ -87,7 +95,7 @@ export async function withdrawFiles(
     throw fail('ReleaseFailed', '--withdraw needs protocol version 6, which is not in force.', fix);
   }
   const entries = others.map((id) => [id, head.withdrawn?.[id] === 'all' ? 'all' : withdrawal] as const);
-  // Like any write of the head, this takes over from a running deploy.
+  // This write makes a running deploy fail, as any change to the head row of `$releases` does.
   await store.writeHead({ ...head, pending: null, withdrawn: Object.fromEntries(entries) });
   await store.confirm();
   await awaitLoaded(endpoints, inForce, store.position);

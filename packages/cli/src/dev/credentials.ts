@@ -49,7 +49,10 @@ export async function prepareCredentials(directory: string, cluster: DevCluster)
   return { ca: authority.cert, token: token.text.trim() };
 }
 
-/** Gives an unusable key file the fix that suits a dev cluster. */
+/**
+ * Runs `read` on a key file. If that fails, replaces the error's advice with "delete the file", because `dev` generates
+ * missing keys.
+ */
 function replaceable<T>(read: () => T): T {
   try {
     return read();

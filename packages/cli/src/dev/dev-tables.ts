@@ -20,7 +20,7 @@ export async function updateTables(
   loaded: StoppableFunctions | null = null,
 ): Promise<void> {
   if (path === undefined || tenantId === undefined) return loaded?.lifetime.end();
-  // The nodes report a broken module when they reload it.
+  // Return silently if the module does not load. The nodes report that error when they reload it.
   const module = loaded ?? (await loadStoppableFunctions(path).catch(() => null));
   if (module === null) return;
   const endpoints: Endpoints = {
@@ -39,7 +39,7 @@ export async function updateTables(
     line(err, 'Correct the module and save it; steps go in `export const migration = { steps: [ … ] }`.');
     line(err, 'To delete the data instead, start again with --fresh.');
   } finally {
-    // This process needed only the module's tables and jobs.
+    // Stop the module's timers and sockets. This process loaded it only to read its tables and cron jobs.
     module.lifetime.end();
   }
 }

@@ -4,8 +4,9 @@ import { conditionsIn, type CreateTable, type Value, type Where } from '@kimberl
 import { askWhole } from '@kimberlite/tooling';
 import { migrateModule, type ModuleSchema } from '../deploy/migrate-module.ts';
 
-// `dev` migrates on each save, so a column with a mistyped name or type exists at once, and a migration refuses to take
-// it back. While the column holds no data, `dev` removes it, and the migration then adds the corrected one.
+// `dev` migrates on each save, so a column with a mistyped name or type exists at once, and the next migration refuses
+// to drop or retype it. While the column holds no data, `dev` removes it, and the migration then adds the corrected
+// one.
 
 type Listed = Readonly<Record<string, unknown>>;
 
@@ -23,7 +24,10 @@ interface Comparison {
   readonly listed: ListedTable;
   readonly wanted: CreateTable;
   readonly indexes: readonly Listed[];
-  /** Whether the migration has a refusal that starts with this text. That refusal then counts as settled. */
+  /**
+   * Looks for a change that the migration refused, by the start of its message. If there is one, marks it as resolved
+   * and returns true.
+   */
   readonly settle: (start: string) => boolean;
 }
 

@@ -81,8 +81,8 @@ function parseCluster(text: string): DevCluster | null {
 }
 
 /**
- * Atomic, and durable before any node runs. If a power cut reverted `formatted` to false, the next start would delete
- * acknowledged writes.
+ * Writes cluster.json atomically and durably. If a power cut reverted `formatted` to false after a node has run, the
+ * next start would delete acknowledged writes.
  */
 export function writeCluster(directory: string, cluster: DevCluster): void {
   mkdirSync(directory, { recursive: true });
@@ -203,7 +203,10 @@ export function planStart(directory: string, wantedNodes: number | undefined): P
   return { type: 'start', cluster };
 }
 
-/** A node that lost its disk must not be formatted again: it would vote without the ops that it acknowledged. */
+/**
+ * Throws if any node's data is missing. Such a node must not be formatted again, because it would vote without the ops
+ * that it has acknowledged.
+ */
 function requireEveryNode(directory: string, cluster: DevCluster): void {
   for (let replica = 0; replica < cluster.nodes; replica++) {
     const superblock = join(directory, `node-${replica}`, 'superblock');
@@ -229,7 +232,10 @@ function requireEveryNode(directory: string, cluster: DevCluster): void {
   }
 }
 
-/** The absolute paths of the application's modules, of which at most one is set. */
+/**
+ * The application that a dev cluster runs. `machine` and `functions` are absolute paths of modules, and at most one of
+ * them is set.
+ */
 export interface DevModules {
   readonly machine?: string | undefined;
   readonly functions?: string | undefined;

@@ -13,7 +13,7 @@ interface Owner {
 
 const lockFile = (directory: string): string => join(directory, 'dev.lock');
 
-/** Field 22 of /proc/PID/stat; empty where there is no /proc. */
+/** A process's start time, from field 22 of /proc/PID/stat. Empty on a system without /proc. */
 function startTime(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');

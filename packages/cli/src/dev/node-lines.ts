@@ -70,8 +70,8 @@ function showFailure({ msg, fields }: LogLine, colors: Colors): string {
 }
 
 /**
- * Formats a line of a node's stdout, where handlers log. Null for the node's announcement, which `dev` makes for all
- * nodes.
+ * Formats a line of a node's stdout, where handlers log. Returns null for the node's "is up" line, because `dev` prints
+ * one such message for the whole cluster.
  */
 export function showOutput(replica: number, text: string, colors: Colors): string | null {
   if (/^replica \d+ of \d+ is up: clients /.test(text)) return null;

@@ -36,7 +36,7 @@ import { clusterAnswers } from './wait.ts';
 
 export interface DevOptions extends DevModules {
   readonly nodes: DevNodeCount | undefined;
-  /** An absolute path. */
+  /** The absolute path of the dev cluster's directory. */
   readonly directory: string;
   readonly basePort: number;
   readonly fresh: boolean;
@@ -91,7 +91,8 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
     if (before === null) await formatAll(context, directory, cluster, nodes, machine);
     writeCluster(directory, { ...cluster, formatted: true });
     writeConfigs(cluster, nodes, options);
-    // Report an unsafe site once, instead of restarting nodes that refuse it.
+    // Validate the configurations now, so that an unsafe site directory is reported once. Otherwise each node would
+    // refuse it and be restarted again and again.
     if (options.site !== undefined) for (const node of nodes) configOfFile(node.configFile);
     const credentials = cluster.secure === true ? await prepareCredentials(directory, cluster) : null;
     return await supervise(context, options, nodes, credentials, {
@@ -104,7 +105,10 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
   }
 }
 
-/** No node has run yet, so the remains of an interrupted first start may be deleted. */
+/**
+ * Formats every node's data directory. Anything that an interrupted first start left there may be deleted, because no
+ * node has run yet.
+ */
 async function formatAll(
   context: Context,
   directory: string,
@@ -200,7 +204,8 @@ async function supervise(
       void reloadOnSave({
         files: functions.files,
         readMs,
-        // The tables come first, because a reload runs the live queries again.
+        // Migrate the tables before reloading the functions. A reload reruns the live queries, whose new code may need
+        // the new schema.
         reload: () => updateTables(terminal, options, nodes, credentials).then(() => supervisor.reloadFunctions()),
         report: (results) => printReload(context, results),
         hasEnded: giveUp,
@@ -219,7 +224,10 @@ function printReload({ terminal: { err, colors } }: Context, results: readonly R
     line(err, colors.green(`Reloaded the functions on ${nodesText(results.length)} (module ${results[0]?.hash}).`));
 }
 
-/** Only client endpoints are printed as ws:// URLs, so that any such URL can be copied into a program. */
+/**
+ * Prints the message that the cluster is up. Only client endpoints appear as ws:// URLs, so that any such URL can be
+ * copied into a program.
+ */
 function printWelcome(
   context: Context,
   options: DevOptions,

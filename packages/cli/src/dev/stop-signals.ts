@@ -1,16 +1,22 @@
 import { isatty } from 'node:tty';
 
-/** npm forwards a Ctrl-C that the terminal has already sent. A second signal within this time counts as that echo. */
+/**
+ * A second signal within this time is ignored as a duplicate, because npm forwards a Ctrl-C that the terminal has
+ * already sent.
+ */
 const graceMs = 2000;
 
 export interface StopSignals {
   /** Called on the first signal. */
   readonly onStop: () => void;
-  /** Called on each later signal that cannot be the first one's echo. */
+  /** Called on each later signal, except a second one within `graceMs` of the first. */
   readonly onKill: () => void;
 }
 
-/** The first signal stops, a second within the grace is ignored, a third (or a later second) kills. */
+/**
+ * Returns a signal handler. The first signal calls `onStop`. A second one within `graceMs` is ignored, and any other
+ * calls `onKill`.
+ */
 export function countSignals(options: StopSignals, nowMs: () => number): () => void {
   let count = 0;
   let firstMs = 0;
@@ -23,12 +29,15 @@ export function countSignals(options: StopSignals, nowMs: () => number): () => v
   };
 }
 
-/** A shell that exits sends SIGHUP a moment before its terminal closes. */
+/**
+ * How long after a SIGHUP to check again whether the terminal has closed. An exiting shell sends the signal a moment
+ * before its terminal closes.
+ */
 const terminalCloseMs = 1000;
 
 /**
- * Ctrl-C, SIGTERM and a closed terminal stop. Any other SIGHUP calls `onReload`, or stops without one. Returns a
- * function that removes the handlers.
+ * Installs handlers that stop the command on Ctrl-C, SIGTERM or a closed terminal. Any other SIGHUP calls `onReload`,
+ * or also stops the command if `onReload` is not given. Returns a function that removes the handlers.
  */
 export function onSignals(options: StopSignals, onReload?: () => void): () => void {
   const handle = countSignals(options, () => performance.now());
@@ -36,7 +45,7 @@ export function onSignals(options: StopSignals, onReload?: () => void): () => vo
   let isClosed = false;
   let timer: NodeJS.Timeout | undefined;
   const stopIfClosed = (): void => {
-    // Windows sends the signal only for a closed console.
+    // On Windows, skip checking the terminals, because SIGHUP there always means that the console has closed.
     if (isClosed || (process.platform !== 'win32' && terminals.every(isatty))) return;
     isClosed = true;
     handle();

@@ -161,7 +161,10 @@ function askToReload(child: ChildProcess): Promise<Reloaded | null> {
 /** Variables that can apply to all nodes alike. */
 const forEveryNode: ReadonlySet<string> = new Set(['KIMBERLITE_LOG_LEVEL', 'KIMBERLITE_ALLOWED_ORIGINS']);
 
-/** Drops other KIMBERLITE_ variables, which would override every node's file with one node's settings. */
+/**
+ * The environment of a node's process. It omits KIMBERLITE_ variables other than those in `forEveryNode`, because they
+ * would override every node's configuration file with the same value.
+ */
 function childEnvironment(): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env)) {

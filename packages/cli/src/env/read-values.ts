@@ -1,4 +1,5 @@
-// No error here quotes an argument that may be a misplaced value.
+// Reads the values for `kimberlite env set`. Errors never quote an argument that could be a secret typed in the wrong
+// place.
 import { isUtf8 } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
@@ -51,7 +52,8 @@ async function readInput(context: Context, name: string): Promise<string> {
   const text = await (input.isTTY
     ? promptHidden(input, context.terminal.err, `Value of ${name} (hidden): `)
     : readText('The input', input));
-  // `echo` and Enter end a single line. Longer text, such as a PEM key, keeps its last line break.
+  // Remove the line break that `echo` or Enter adds to a single line. Text of several lines, such as a PEM key, keeps
+  // its last one.
   const value = /^([^\r\n]*)\r?\n$/.exec(text)?.[1] ?? text;
   if (value !== '') return value;
   // Refuse an empty value, because it may mean that the command before a pipe has failed.

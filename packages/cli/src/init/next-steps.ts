@@ -46,7 +46,10 @@ const migrationLines = [
   'Otherwise run `kimberlite format` and `kimberlite start` with each node-N.yaml.',
 ];
 
-/** The data of the cluster whose files were written. It may exist if the operator chose the cluster id. */
+/**
+ * Whether the cluster already has data, which decides the next steps to print. `may-exist` applies if the operator
+ * supplied the cluster id, which may be that of an existing cluster.
+ */
 export type ClusterData =
   | { readonly type: 'none' | 'may-exist' }
   | { readonly type: 'restored'; readonly dataLines: readonly string[] };

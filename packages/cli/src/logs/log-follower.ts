@@ -15,7 +15,7 @@ export interface LogFollowerOptions {
   /** The number of earlier entries to print first. */
   readonly recent: number;
   readonly follows: boolean;
-  /** The node is not asked for more until it resolves. */
+  /** Prints entries. The node that sent them is not asked for more until the returned promise resolves. */
   readonly print: (entries: readonly NodeEntry[]) => Promise<void>;
   readonly note: (text: string) => void;
 }

@@ -5,11 +5,11 @@ export interface PreparedMember {
   readonly host: string;
   readonly config: NodeConfig;
   readonly values: ConfigValues;
-  /** Whether the replica already belongs to the cluster. Null if that may be so, but no node answered. */
+  /** Whether the replica already belongs to the cluster. Null if that is unknown because no node answered. */
   readonly isMember: boolean | null;
   /** The endpoints of the other members. */
   readonly endpoints: readonly string[];
-  /** Null if none could be signed. */
+  /** The name of the file with an admin token for setting the node up. Null if no token could be signed. */
   readonly tokenName: string | null;
 }
 

@@ -15,7 +15,7 @@ interface Manifest {
 const manifestIn = (directory: string): Manifest => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
 
 function run(command: string, args: readonly string[], cwd: string): void {
-  // On Windows, npm is a batch file.
+  // Use a shell for npm on Windows, where it is a batch file.
   const shell = command === 'npm' && process.platform === 'win32';
   const { status, error, stderr } = spawnSync(command, args, { cwd, shell, encoding: 'utf8' });
   if (status === 0) return;

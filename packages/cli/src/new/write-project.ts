@@ -4,9 +4,15 @@ import { ownPackage } from '@kimberlite/operations/hosts';
 import { fail, reportOf } from '@kimberlite/tooling';
 import { pack } from './own-package.ts';
 
-/** What the manual's steps for deploying, backing up and restoring write into a project. */
+/**
+ * Patterns for the keys, tokens and data that deploying, backing up and restoring may write into a project. They must
+ * stay out of git.
+ */
 const secrets = ['.env', '*.token', '*.key', '*-key.pem', '/cluster/', '/restored/', '/archive/', '/backup/'];
-/** npm leaves `.gitignore` out of a tarball, so the template cannot hold it. */
+/**
+ * The lines of a new project's `.gitignore`. The template cannot hold that file, because npm leaves it out of a
+ * tarball.
+ */
 const ignored = [...secrets, 'node_modules/', 'dist/', '.kimberlite/', '*.local', '/drill.html'];
 
 /** The directory's name, reduced to what npm accepts. */

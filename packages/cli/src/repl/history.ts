@@ -23,7 +23,7 @@ export function readHistory(file: string): string[] {
   }
 }
 
-/** Never throws. */
+/** Saves the REPL's history, and ignores any failure. */
 export function writeHistory(file: string, newestFirst: readonly string[]): void {
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });

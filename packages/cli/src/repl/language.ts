@@ -13,7 +13,10 @@ export type Statement =
   | { readonly type: 'status' }
   | { readonly type: 'help' }
   | { readonly type: 'exit' }
-  /** After a failed `use`, no tenant is selected: the next statements were meant for another. */
+  /**
+   * A failed `use` sets `deselects`, which clears the selected tenant. Otherwise the following statements would run on
+   * the previous tenant by mistake.
+   */
   | { readonly type: 'mistake'; readonly message: string; readonly deselects?: true };
 
 /** Words the prompt completes. */
@@ -107,7 +110,8 @@ export function parseStatement(text: string, tenantId: number | null): Statement
     case 'status':
       return { type: 'status' };
     case 'use': {
-      // A name or a comment may follow the id. More digits may belong to it, as in `use 1 000`.
+      // Ignore a word after the id, such as a name or a comment, but refuse further digits: `use 1 000` must not select
+      // tenant 1.
       const [, extra = ''] = words;
       const use = /^\d/.test(extra) ? surplus('use', extra) : numbered(words, (id) => ({ type: 'use', tenantId: id }));
       return use.type === 'mistake' ? { ...use, deselects: true } : use;

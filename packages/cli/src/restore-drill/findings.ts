@@ -16,7 +16,7 @@ const checkNames = [
 export type CheckName = (typeof checkNames)[number];
 type Check = CheckedSection['checks'][number] & { readonly code?: string };
 
-/** Each is null if the drill did not get that far. */
+/** The results of a restore drill. A field is null if the drill ended before reaching it. */
 interface Measured {
   cluster: string | null;
   restored: Pick<Restored, 'op' | 'position' | 'time' | 'work'> | null;
@@ -66,7 +66,7 @@ export class Findings {
     this.checks.set(name, { name, result: 'fail', code, detail });
   }
 
-  /** An error fails the check. */
+  /** Runs `work`, and marks the named check as failed if it throws. */
   async attempt(name: CheckName, work: () => Promise<void>): Promise<void> {
     try {
       await work();

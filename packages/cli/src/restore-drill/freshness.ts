@@ -10,15 +10,16 @@ const handoverMs = 5000;
 
 export interface Freshness {
   readonly loss: Loss;
-  /** The archive now, and the time since the loss was measured. */
+  /** `end` is the archive's current end, and `sinceMs` is the time since `loss` was measured. */
   readonly end: Pick<ArchiveEnd, 'op' | 'archiver'>;
   readonly sinceMs: number;
   readonly maxLossMs: number | undefined;
 }
 
 /**
- * Judges whether the archive keeps up. An archive that is slightly behind may have a busy cluster, or an archiver that
- * has just died. Only in the first case does the missing write arrive, and `undecided` means that it still may.
+ * Judges whether the archive keeps up with the cluster. It may be slightly behind because the cluster is busy, or
+ * because the archiver has just died. The first missing write tells these apart, since it is archived only in the
+ * former case. `undecided` means that it may still arrive.
  */
 export function judgeFreshness({ loss, end, sinceMs, maxLossMs }: Freshness): 'fresh' | 'stale' | 'undecided' {
   if (loss.firstOp === null) return 'fresh';

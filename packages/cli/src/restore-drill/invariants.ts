@@ -14,11 +14,14 @@ const asFaulty =
     throw fail('WorkloadInvalid', prefix + reportOf(error).message);
   };
 
-/** The caller closes it. */
+/** Loads a workload file in a separate process, which the caller must close. */
 export const loadWorkload = (file: string, directory: string): Promise<WorkloadProcess> =>
   WorkloadProcess.load(file, { directory }).catch(asFaulty(''));
 
-/** Describes what was checked. Rejects if an invariant fails, or if none could be checked. */
+/**
+ * Checks the workload's invariants on the restored tenants, and returns a description of what was checked. Rejects if
+ * an invariant fails, or if none could be checked.
+ */
 export async function checkInvariants(
   { workload, tenants }: Invariants,
   { endpoints, access }: ProcessCluster,

@@ -23,7 +23,7 @@ import { requireSpace, withScratchDirectory } from './scratch-directory.ts';
 import { secondsText } from './seconds-text.ts';
 
 const nodes = 3;
-/** The log files and the reserve of a node without data. */
+/** The disk space that a node needs even without data, for its log files and its reserved space. */
 const nodeBytesMin = 150 * 1_048_576;
 /** The cache size of a scratch node. By default, each would take half of the machine's memory. */
 const cacheBytes = 256 * 1_048_576;
@@ -42,7 +42,7 @@ export interface RestoreDrillOptions {
   readonly invariants: Invariants | undefined;
   readonly maxRecoveryMs: number | undefined;
   readonly maxLossMs: number | undefined;
-  /** Whether to read the files that the restore does not need. */
+  /** Whether to also verify the archive's files that the restore itself does not read. */
   readonly verifies: boolean;
   readonly reporter: Reporter;
 }
@@ -53,7 +53,8 @@ function describeRestored({ position, time, work }: Restored): string {
 }
 
 /**
- * Restores an archive into a scratch cluster, and checks the result. Its only change elsewhere is the record of a pass.
+ * Restores an archive into a scratch cluster, and checks the result. Its only change to the live cluster is to record
+ * that the drill passed.
  */
 export class RestoreDrill {
   readonly findings = new Findings();
@@ -75,7 +76,7 @@ export class RestoreDrill {
       const end = await this.readEnd();
       await this.expectCluster(end);
       await withScratchDirectory(options.access.spoolDir, (directory) => {
-        // The replay's working files are one more copy.
+        // Require space for one copy of the data per node, and one more for the replay's working files.
         requireSpace(options.access.spoolDir, (nodes + 1) * end.baseBytes + nodes * nodeBytesMin);
         return this.rehearse(directory).finally(() => this.cluster?.close());
       });

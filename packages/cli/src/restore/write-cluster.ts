@@ -18,7 +18,10 @@ import { fail, reportOf, syncPath } from '@kimberlite/tooling';
 
 const stagingIn = (directory: string): string => join(directory, 'unfinished-restore');
 const dataIn = (directory: string): string => join(directory, dataDirDefault);
-/** Names the files that were written beside the staging directory. */
+/**
+ * The path of a list of the files that the restore has written outside its staging directory, so that they can be
+ * removed if it is interrupted.
+ */
 const listIn = (directory: string): string => join(stagingIn(directory), 'files');
 
 /** Removes what an unfinished restore has written. */
@@ -30,7 +33,10 @@ function clear(directory: string): void {
   for (const path of [list, data]) rmSync(path, { recursive: true, force: true });
 }
 
-/** Returns the function that unlocks the directory, and removes it and its new parents if they are empty. */
+/**
+ * Creates and locks the staging directory. Returns a function that unlocks it, and removes it and any parents created
+ * here if they are empty.
+ */
 async function lockStaging(directory: string): Promise<() => Promise<void>> {
   const staging = stagingIn(directory);
   let firstMade: string;

@@ -11,7 +11,8 @@ import { type CommandInput, type TimerCall, unpackStored } from '@kimberlite/ker
 import { nextCronTime } from '@kimberlite/node';
 import { ask, askWhole, fail, reportOf } from '@kimberlite/tooling';
 
-// Finds a tenant's failed or held work, and sends a command for each piece. An interrupted run can be repeated.
+// Finds a tenant's timers and started actions that have failed or are on hold, and retries or cancels each with a
+// command. An interrupted run can be repeated.
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -22,7 +23,10 @@ export interface WorkTenant {
   readonly heldAt: number | null;
   readonly failedTimers: number;
   readonly retryingTimers: number;
-  /** Log time stands still in an idle cluster, so this is the later of it and this machine's clock. */
+  /**
+   * The current time in microseconds: the later of the log's latest timestamp and this machine's clock. The log's time
+   * alone would not do, because it stands still in an idle cluster.
+   */
   readonly nowUs: number;
 }
 
@@ -31,7 +35,10 @@ export interface Changed {
   readonly actions: number;
 }
 
-/** Tenant 0 selects all. */
+/**
+ * Reads whether a tenant's work is on hold, and its numbers of failed and retrying timers. A `tenantId` of 0 reads all
+ * tenants.
+ */
 export async function workTenants(client: Database, tenantId: number): Promise<WorkTenant[]> {
   const select = ['tenantId', 'frozen', 'heldAt', 'failedTimers', 'retryingTimers'];
   const { rows, timestamp } = await askWhole(client, { tenantId, table: '$tenants', select }).catch(
@@ -96,7 +103,10 @@ export const retryFailed = async (tenant: WorkTenant, name: string | undefined):
   timers: await retryTimers(tenant, name),
 });
 
-/** A timer that is still being retried is discarded only by its name. */
+/**
+ * Discards the failed timer or action with this name, or all failed ones without a name. A timer that is still being
+ * retried is discarded only if it is named.
+ */
 export const discardFailed = async (tenant: WorkTenant, name: string | undefined): Promise<Changed> => ({
   actions: await forEachAction(tenant, failedActions(name), 'CancelAction'),
   timers: await forEachTimer(tenant, failedTimers(name), (row) =>
@@ -105,7 +115,8 @@ export const discardFailed = async (tenant: WorkTenant, name: string | undefined
 });
 
 /**
- * Drops the due work of a held tenant. What was added since the hold stays, because no other cluster can have run it.
+ * Cancels the due timer runs and actions of a tenant on hold, for example because the original cluster already ran them
+ * before a restore. Work added since the hold began stays, because no other cluster can have run it.
  */
 export async function cancelHeld(tenant: WorkTenant, throughUs = tenant.nowUs): Promise<Changed> {
   const [dueAt, beforeHold] = [{ gte: 0, lte: throughUs }, { lte: tenant.heldAt }];
