@@ -28,7 +28,7 @@ export interface HostRecord {
   readonly revision: string;
   /** Who ran the command that wrote this record, and when. It appears in messages. */
   readonly by: string;
-  /** Whether the cluster's creation is complete. While this is false, no node can have started. */
+  /** Whether every original member has its data directory. While this is false, no node can have started. */
   readonly isFounded: boolean;
 }
 
