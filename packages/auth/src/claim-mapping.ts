@@ -10,7 +10,10 @@ export interface RoleRule {
   readonly alsoCalls?: true;
 }
 
-/** Gives a tenant to tokens whose tenant claim has this value. With `*`, the digits at the value's `*` are the id. */
+/**
+ * Gives a tenant to tokens whose tenant claim has this value. If `tenantId` is `*`, the value is a pattern: `org-*`
+ * maps the claim `org-7` to tenant 7.
+ */
 export interface TenantRule {
   readonly value: string;
   readonly tenantId: number | 'all' | '*';
@@ -20,7 +23,7 @@ export interface TenantRule {
 export interface ClaimMapping {
   /** @default 'kimberlite' */
   readonly grantClaim?: string | undefined;
-  /** Role and tenant are mapped only together. */
+  /** The claim that `roles` maps to a role. It applies only if `tenantClaim` is set too. */
   readonly roleClaim?: string | undefined;
   readonly roles?: readonly RoleRule[] | undefined;
   readonly tenantClaim?: string | undefined;
@@ -28,7 +31,10 @@ export interface ClaimMapping {
   readonly tenants?: readonly TenantRule[] | undefined;
 }
 
-/** OAuth separates scopes by spaces. Any other text is one value: a group's name may contain spaces. */
+/**
+ * The claims whose text is split at spaces, as OAuth specifies for scopes. Other claims are not split, because a
+ * group's name may contain spaces.
+ */
 const scopeClaims: readonly string[] = ['scope', 'scp'];
 
 function valuesOf(name: string, claim: unknown): readonly string[] {
@@ -80,7 +86,8 @@ export class GrantReader {
     // The token also states a grant. Each limits the other, so that neither restriction is lost.
     const limit = parseGrant(grantClaim, stated);
     if (!limit.ok) return limit;
-    // `call` may run mutations and `read` may not, so neither is within the other.
+    // Refuse a token with `call` in one claim and `read` in the other. Neither role includes the other: only `call` may
+    // run mutations.
     if (!alsoCalls && [role, limit.value.role].sort().join() === 'call,read') {
       return err(`invalid claim ${grantClaim}: it has the role ${limit.value.role}, but ${roleClaim} gives ${role}`);
     }
@@ -115,7 +122,7 @@ export class GrantReader {
     if (only !== undefined && found.length === 1) return ok(only);
     const invalid = (problem: string) => err(`invalid claim ${name}: it is ${quote(claim)}, ${problem}`);
     if (only !== undefined) return invalid(`which names the tenants ${quote(found)}, but a token can have only one`);
-    // The listed values name other customers, so they are not shown.
+    // Do not quote the values of `authTenants` in the error, because they name other customers.
     return invalid(`but must be ${this.mapping.tenants ? 'a value that authTenants lists' : 'a tenant id from 1'}`);
   }
 

@@ -10,7 +10,10 @@ const tenantId = z.int(tenantRule).min(1, tenantRule);
 /** Some identity providers can only issue text claims. */
 const tenantIdAsText = z.string().regex(/^\d+$/, tenantRule).transform(Number).pipe(tenantId);
 
-/** Strict, and without a default tenant: a misspelled or missing restriction must not widen a token. */
+/**
+ * The schema of the claim that states a token's rights. It refuses unknown keys and has no default tenant, so that a
+ * misspelled or missing restriction cannot widen a token.
+ */
 const grant = z.strictObject(
   {
     role: z.enum(roles, 'must be call, read, write or admin'),
@@ -24,7 +27,7 @@ const grant = z.strictObject(
   },
 );
 
-/** A revocation stores the subject or token id, and log lines repeat them. */
+/** The longest subject or token id. They are limited because revocations store them and log lines repeat them. */
 const nameBytesMax = 256;
 const name = z
   .string()
@@ -105,7 +108,7 @@ export function parseClaims(
 
 export const isSessionName = (value: unknown): value is string => name.safeParse(value).success;
 
-/** Adds what handlers know of the token. */
+/** Adds `signIn` to the caller: the token's claims, tenant and subject, as the application's handlers see them. */
 export function withSignIn(caller: Caller, payload: unknown): Caller {
   const session = childOf(payload, 'sid');
   const signIn = {

@@ -17,7 +17,7 @@ const subjectsMax = 256;
 
 /** Remembers whose tokens each key has verified, so that an operator can tell whether a key is still needed. */
 export class KeyUsage {
-  /** By fingerprint. Each map has its least recent use first. */
+  /** The last use by key fingerprint, then by subject. Each inner map has its least recent use first. */
   private readonly uses = new Map<string, Map<string | null, Use>>();
 
   note(key: KeyObject, subject: string | null, expiresAtMs: number): void {
@@ -30,7 +30,7 @@ export class KeyUsage {
     this.uses.set(fingerprint, uses);
   }
 
-  /** Leaves out subjects whose tokens have all expired. */
+  /** The last use of `key` by each subject, except subjects whose tokens have all expired. */
   of(key: KeyObject): readonly TokenUse[] {
     return [...(this.uses.get(fingerprintOf(key)) ?? [])]
       .filter(([, { expiresAtMs }]) => expiresAtMs > Date.now())

@@ -16,7 +16,10 @@ function checkClaims(claims: unknown): void {
   if (reserved !== undefined) throw invalid(`the claim "${reserved}" is reserved; choose another name`);
 }
 
-/** Refuses a token that revoking its session would not end for good. */
+/**
+ * Checks the options of a token that names a session. A session's revocation applies to one tenant for a limited time,
+ * so the token must belong to one tenant and expire within that time.
+ */
 function checkSession(session: unknown, tenantId: TokenOptions['tenantId'], ttlMs: number): void {
   if (!isSessionName(session)) throw invalid('session must be 1 to 256 bytes of text');
   if (tenantId === 'all') throw invalid('a session belongs to one tenant; pass its tenantId');

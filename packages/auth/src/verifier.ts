@@ -38,7 +38,10 @@ export interface VerifierOptions {
 
 export interface VerifiedToken {
   readonly caller: Caller;
-  /** True if the node's mapping gave the grant, which the client therefore cannot read from the token. */
+  /**
+   * True if the node derived the role and tenant through its configured `ClaimMapping`. The client then cannot read
+   * them from the token.
+   */
   readonly isMapped: boolean;
   /**
    * Returns why the token has stopped being valid, or null. Revocation is checked against the replicated state instead.
@@ -50,13 +53,16 @@ export interface TokenRefusal {
   /** `auth-unavailable` says nothing about the token, so the client may retry. */
   readonly code: 'unauthenticated' | 'auth-unavailable';
   readonly message: string;
-  /** Present only if the signature was valid. */
+  /** The holder of the refused token. Present only if the signature was valid. */
   readonly caller?: Caller;
 }
 
 /** Allows for an issuer whose clock is ahead when checking `nbf` and `iat`. Expiry is checked without tolerance. */
 const clockToleranceSeconds = 60;
-/** A login waits this long for a token's issue time. Beyond that, the client retries. */
+/**
+ * If a token's issue time is in the future by at most this much, the login waits for it. Otherwise the login is
+ * refused.
+ */
 const issueWaitMaxMs = 500;
 
 /** An open connection's token is checked for every frame, but counts as used only this often. */
@@ -70,7 +76,9 @@ const refuse = (message: string): Result<never, TokenRefusal> => err({ code: 'un
 
 type Verdict = Result<VerifiedToken, TokenRefusal>;
 
-/** What depends on who signed a token. */
+/**
+ * The verification rules that differ between tokens signed with the cluster's keys and tokens of an identity provider.
+ */
 interface Signer {
   readonly grants: GrantReader;
   readonly audienceClaim: string;
@@ -217,7 +225,8 @@ async function signingKeyOf(token: string, candidates: readonly KeyObject[]): Pr
       await jwtVerify(token, key, verifyOptions);
       return key;
     } catch (error) {
-      // jose checks claims only after the signature. The caller reports the expiry, with the token's holder.
+      // An expiry error proves that this key signed the token, because jose checks the signature first. `accept`
+      // reports the expiry later, together with the token's holder.
       if (error instanceof errors.JWTExpired) return key;
       if (!(error instanceof errors.JWSSignatureVerificationFailed)) throw error;
     }
