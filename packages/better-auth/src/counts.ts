@@ -1,6 +1,6 @@
 import type { DBAdapter } from 'better-auth/adapters';
 
-/** What has been counted in a window, which began with the first addition. */
+/** The count in one rate-limit window. The window begins with the first `add` and ends at `endMs`. */
 export interface Count {
   readonly count: number;
   readonly endMs: number;
@@ -12,7 +12,7 @@ export interface Counts {
   add(key: string, amount: number, windowMs: number): Promise<void> | void;
 }
 
-/** Bounds the memory. Beyond it, the oldest tenth is forgotten. */
+/** The most keys that are counted in memory. Beyond this number, the oldest tenth is forgotten. */
 const keysMax = 50_000;
 
 export class MemoryCounts implements Counts {
@@ -39,7 +39,7 @@ const prefix = 'count:';
 
 /**
  * Counts across nodes, in better-auth's table. `lastRequest` holds the end of the window, so that better-auth prunes no
- * row early. `local` counts what the table refuses, as over a quota.
+ * row early. If a write to the table fails, for example over a quota, the amount is counted in `local` instead.
  */
 export function sharedCounts(adapter: DBAdapter, local: MemoryCounts, warn: (error: unknown) => void): Counts {
   const whereOpen = (key: string) => [

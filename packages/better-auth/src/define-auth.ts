@@ -19,7 +19,7 @@ const noBaseUrl = "the site's URL is unknown; pass it to defineAuth as baseURL, 
  */
 const callbacksMark = Symbol.for('kimberlite.callbackPaths');
 
-/** The node lets this route go on calling after it has signed out the token of its own request. */
+/** Marks a route that may keep calling functions after it has revoked its own request's token, as a sign-out does. */
 const endsSessionsMark = Symbol.for('kimberlite.endsSessions');
 
 const contexts = new AsyncLocalStorage<Context>();
@@ -31,9 +31,9 @@ function currentContext(): Context {
 }
 
 /**
- * better-auth clears the cookie of a session that has ended. But a page asks for a token as soon as its old one is
- * revoked, so this response can arrive just after one that replaced the session, as a change of password does. It must
- * not clear the new cookie.
+ * Removes the session cookies from the `set-cookie` headers of a token response. better-auth clears the cookie of a
+ * session that has ended. But after a password change, the response for the old session can arrive just after the
+ * response that set the new session's cookie, and would sign the user out.
  */
 async function keepSessionCookie(auth: Auth, headers: Headers): Promise<void> {
   const { sessionToken, dontRememberToken } = (await auth.$context).authCookies;

@@ -1,7 +1,7 @@
-// better-auth encrypts second factors, providers' tokens and private keys, and tries only one secret on each. The
-// adapter therefore hands it such values encrypted with its own secret, whichever the stored value has. Giving it the
-// other secrets would not do: it would also believe cookies that were encrypted with them, and one of them is in a
-// table.
+// better-auth encrypts second factors, providers' tokens and private keys, and tries only one secret to decrypt each.
+// So when the adapter reads a value that another secret encrypted, it re-encrypts the value with better-auth's secret.
+// Giving better-auth all secrets would be unsafe: it would also accept cookies that were encrypted with them, and one
+// of the secrets is readable in a table.
 import type { ActionContext } from '@kimberlite/functions';
 import type { BetterAuthOptions } from 'better-auth';
 import { symmetricDecrypt, symmetricEncrypt } from 'better-auth/crypto';
@@ -109,8 +109,8 @@ export class EncryptedValues {
 
   private async toStored(operation: Operation): Promise<Operation> {
     const { current, lasting } = this.secrets;
-    // Do not encrypt one-time codes with the lasting secret. They need not outlive a key, and that secret is in a
-    // table, so a reader of the tables could decrypt a code and sign in.
+    // Do not re-encrypt one-time codes with `lasting`, the secret for values that must survive a change of the signing
+    // key. That secret is in a table, so a reader of the tables could decrypt a code and sign in.
     if (lasting === undefined || operation.model === 'verification') return operation;
     const store = (row: Row): Promise<Row> =>
       this.mapEncrypted(operation.model, row, (value) => convert(value, [current], lasting));

@@ -1,4 +1,5 @@
-// Corrects the requests in which better-auth reports that access has ended although a session remains.
+// Hooks for the cases in which better-auth reports success, as of a sign-out or a password reset, but leaves a session
+// alive that should have ended.
 import type { AuthContext, BetterAuthPlugin } from 'better-auth';
 import { APIError, createAuthMiddleware } from 'better-auth/api';
 
@@ -73,8 +74,9 @@ function watchPassword(context: Context): (userId: string) => Promise<boolean> {
 }
 
 /**
- * Checking a password is slow, so a reset or a ban can commit between that check and the new session, which it then
- * misses. The sign-in therefore looks again once its session exists. Any later reset finds the session.
+ * Makes a sign-in check the password and the ban again after it has created its session. The first check is slow, so a
+ * password reset or a ban can commit during it, too early to delete the new session. A reset that commits after the
+ * second check does find the session.
  */
 function recheckSignIn(context: Context, mustFinish = false): void {
   const { internalAdapter } = context;
@@ -99,8 +101,9 @@ function recheckSignIn(context: Context, mustFinish = false): void {
 }
 
 /**
- * A change of the password would overwrite a reset that commits during its check, so an intruder who repeats changes
- * could undo every reset. The change therefore looks again in the transaction that writes the password.
+ * Makes a password change check the old password again, in the transaction that writes the new one. Otherwise the
+ * change would overwrite a reset that commits during the first check, and an intruder who repeats changes could undo
+ * every reset.
  */
 function recheckChange(context: Context): void {
   const { internalAdapter } = context;

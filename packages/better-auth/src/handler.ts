@@ -1,4 +1,4 @@
-// What surrounds better-auth's handler on the open web.
+// Wraps better-auth's request handler with the size limits, rate limits and error handling that a public site needs.
 import type { RouteContext } from '@kimberlite/functions';
 import type { Auth, BetterAuthOptions } from 'better-auth';
 import { Limiter, withLimiter } from './limiter.ts';
@@ -7,7 +7,10 @@ import { editionHas } from './node-run.ts';
 import { Turns } from './turns.ts';
 import { countValues, formatOf, nameLengthMax, namesOf, storesProfile, valuesMaxOf, type Visit } from './visit.ts';
 
-/** Bodies beyond either size take turns, so that few of them are in memory as values. */
+/**
+ * A request body is large if it exceeds `bytes` or `values`. Only `runningMax` such requests run at once, because a
+ * parsed body takes much memory.
+ */
 const large = { bytes: 262_144, values: 1000, runningMax: 2 } as const;
 /** The User-Agent header is limited to this length, because each session stores it. */
 const userAgentLengthMax = 1024;
@@ -25,7 +28,10 @@ const isFull = ({ code, details }: { code?: unknown; details?: { scope?: string 
 const storageFull =
   "the site's storage is full; ask its operator for space. Signing out and revoking sessions still work";
 
-/** Where a provider's page posts its answer. better-auth checks the state or the signature in it. */
+/**
+ * The paths to which an identity provider's page posts a sign-in result. Any origin may reach them, because better-auth
+ * checks the OAuth state or the SAML signature of such a request.
+ */
 export const callbackPaths = ['/callback/', '/sso/saml2/callback/', '/sso/saml2/sp/acs/', '/sso/saml2/sp/slo/'];
 
 const refusal = (status: number, code: string, message: string): Response =>

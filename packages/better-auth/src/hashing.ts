@@ -1,5 +1,6 @@
-// A password's hash takes 32 MiB and one of Node's four worker threads. Unbounded, a burst of sign-ups would take a
-// quarter of the routes' memory, and every file read, DNS lookup and other sign-in would wait behind it.
+// The most password hashes that run at once. Each takes 32 MiB and one of Node's four worker threads. Unbounded, a
+// burst of sign-ups would take a quarter of the routes' memory, and every file read, DNS lookup and other sign-in would
+// wait behind it.
 import { hashPassword, verifyPassword } from 'better-auth/crypto';
 import { Turns } from './turns.ts';
 
@@ -26,7 +27,7 @@ export interface Hashing {
   readonly verify: typeof verifyPassword;
 }
 
-/** better-auth's own hashing, in turns. `address` returns that of the current request. */
+/** better-auth's password hashing with limited concurrency. `address` returns the current request's client address. */
 export const hashingInTurns = (address: () => string): Hashing => ({
   hash: (password) => inTurn(address(), () => hashPassword(password)),
   verify: (given) => inTurn(address(), () => verifyPassword(given)),

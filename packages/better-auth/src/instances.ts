@@ -18,7 +18,7 @@ import type { Call } from './transaction.ts';
  */
 export const addressHeader = 'kimberlite-address';
 
-/** Bounds the memory of a process that serves many tenants or domains. */
+/** The most better-auth instances that are cached. There is one for each tenant and base URL. */
 const instancesMax = 100;
 
 /** Adds explicit defaults, because better-auth ties several protections to `NODE_ENV`, which a node need not set. */

@@ -17,12 +17,15 @@ export interface Limit extends Rule {
   /** How much this request adds to the count. The default is 1. */
   readonly amount?: number;
   readonly runningMax?: number;
-  /** An account that is exempt once it has succeeded from this address. */
+  /** The account that the request names. It is exempt from this limit once it has had a success from this address. */
   readonly spares?: string;
 }
 
 type Kind = 'guess' | 'message' | 'entry';
-/** The member of the body that names the account. Any other member could be a decoy. */
+/**
+ * Where a request names its account: a member of the body, or the cookie. Only that place is read, because a caller
+ * could vary the other members to evade the account's limit.
+ */
 type Source = 'email' | 'username' | 'phoneNumber' | 'cookie';
 
 /**
@@ -41,9 +44,12 @@ const paths: readonly (readonly [RegExp, Kind, Source?])[] = [
   [/^\/(sign-up\/email|sign-in\/(social|sso|anonymous)|magic-link\/verify)$/, 'entry'],
 ];
 
-/** How many times better-auth's rule an address gets. */
+/** The limits of a whole IP address, as multiples of the rate that better-auth allows for the path. */
 const factors = { failures: 5, message: 10, entry: 30, guess: 100, session: 100 } as const;
-/** Hashes take turns on four threads, so one address must not queue many of them ahead of other users. */
+/**
+ * The most requests of one address that run at once under a limit. Password hashes share a few threads, so one address
+ * must not queue many ahead of other users.
+ */
 const runningMax = 8;
 const cookiesMax = 4;
 
@@ -70,13 +76,13 @@ function credentialsOf({ headers }: Request, cookieNames: readonly string[]): st
   });
   values.push(headers.get('authorization')?.replace(/^bearer/i, '') ?? '');
   const tokens = new Set(values.flatMap((value) => /[\w-]+/.exec(unescape(value)) ?? []));
-  // Requests take their turns in one order, so that no two wait for each other.
+  // Sort the tokens. A request acquires a slot for each in this order, so two requests cannot deadlock.
   return tokens.size === 0 || tokens.size > cookiesMax ? [''] : [...tokens].sort();
 }
 
 /**
- * Limits the bytes of profile data that requests may store. Without the edition, the limit matches better-auth's own
- * rule, which allows 18 full rows a minute.
+ * Limits the bytes of profile data that requests may store. If the module's edition predates `bounded-profiles`, the
+ * limit matches better-auth's own rule, which allows 18 full rows a minute.
  */
 function limitOfBytes({ path, bytes, hasEdition }: Visit): Limit[] {
   const amount = Math.min(bytes, profileBytes.counted) - profileBytes.free;

@@ -9,10 +9,16 @@ import type { Visit } from './visit.ts';
 
 type RateLimit = NonNullable<BetterAuthOptions['rateLimit']>;
 
-/** How long a success spares an account from the failures of others at its address. */
+/**
+ * After a success, an account is exempt for this long from the limit on failures at its IP address, which other users
+ * may have exhausted.
+ */
 const sparedMs = 30 * 86_400_000;
 
-/** Resolves with the rule that better-auth is to apply, or throws `Limited`. */
+/**
+ * Holds the current request's admission check, which resolves with the rule that better-auth is to apply, or throws
+ * `Limited`.
+ */
 const admissions = new AsyncLocalStorage<(rule: Rule) => Promise<Rule | false>>();
 
 class Limited extends Error {
@@ -45,8 +51,9 @@ const isCounted = ({ counts }: Limit, status: number): boolean =>
   counts === 'all' || (counts === 'successes' ? status < 400 : status >= 300 && status < 500);
 
 /**
- * Applies the limits of `limit-rules.ts`. A request counts once its outcome is known, so only as many run at once as
- * could still fail. A burst of guesses therefore gains nothing, and a burst of correct passwords only waits.
+ * Applies the limits of `limit-rules.ts`. A request is counted only once its outcome is known, so concurrency is capped
+ * at the remaining allowance: with two failures left, two requests run and the rest wait. A burst of guesses thus
+ * cannot exceed the limit, and a burst of correct passwords is delayed but not refused.
  */
 export class Limiter {
   private readonly local = new MemoryCounts();

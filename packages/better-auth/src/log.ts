@@ -4,7 +4,7 @@ import type { BetterAuthOptions } from 'better-auth';
 type Logger = NonNullable<BetterAuthOptions['logger']>;
 
 const entryLengthMax = 4096;
-/** Characters in each window, for each kind of entry. */
+/** The most characters that are logged per `windowMs`, for each kind of entry. */
 const windowLengthMax = 65_536;
 const windowMs = 60_000;
 

@@ -10,7 +10,9 @@ type Context = Pick<ActionContext, 'signToken'>;
 
 const runOf = ({ signToken }: Context): NodeRun | undefined => Object(signToken)[Symbol.for('kimberlite.run')]?.();
 
-/** Whether the edition of the running module includes a change. */
+/**
+ * Whether the `edition` that the running module declares enables a named change of behaviour, such as `derived-secret`.
+ */
 export const editionHas = (context: Context, change: string): boolean => runOf(context)?.editionHas(change) === true;
 
 /** The tenant's secret that follows from the node's `authSigningKey`. It is empty if the node has no such key. */

@@ -21,7 +21,8 @@ function remedyFor({ id, options }: BetterAuthPlugin, { lasting }: Secrets): str
 const warned = new WeakSet<BetterAuthPlugin>();
 
 /**
- * Warns once of each such plugin. Their options are the application's to change, because its clients depend on them.
+ * Warns once of each plugin that stores a working credential in the tables. The plugin's options are not corrected
+ * automatically, because the application's clients depend on them.
  */
 export function warnOfReadableCredentials({ plugins = [] }: BetterAuthOptions, secrets: Secrets): void {
   for (const plugin of plugins) {

@@ -6,13 +6,16 @@ import { derive, knownSecrets, secretsOf, unknownSecret } from './secrets.ts';
 
 const prefix = 'sealed:';
 
-/** With a key of its own, `unseal` cannot open better-auth's values, nor better-auth a sealed text. */
+/**
+ * Derives a separate key for sealing, so that `unseal` cannot decrypt better-auth's values, nor better-auth a sealed
+ * text.
+ */
 const keyOf = (secret: string): string => derive(secret, 'sealed text');
 
 export async function seal(options: BetterAuthOptions, context: ActionContext, text: string): Promise<string> {
   if (typeof text !== 'string') throw new TypeError('auth.seal: pass text; use JSON.stringify for other values');
   const { current } = await secretsOf(options, context);
-  // JSON keeps a byte order mark and lone surrogates, which UTF-8 coding would change.
+  // Encrypt the text as JSON. Plain UTF-8 encoding and decoding would lose a byte order mark and lone surrogates.
   return prefix + (await symmetricEncrypt({ key: keyOf(current), data: JSON.stringify(text) }));
 }
 

@@ -24,7 +24,7 @@ export const derive = (secret: string, purpose: string): string =>
   Buffer.from(hkdfSync('sha256', secret, '', `kimberlite ${purpose}`, 32)).toString('base64url');
 
 const model = 'authSecret';
-/** The shortest secret, in characters. Anything shorter is a word rather than a secret. */
+/** The minimum length of `BETTER_AUTH_ACCEPTED_SECRET`, in characters. A shorter value could be guessed. */
 const acceptedLengthMin = 16;
 
 async function readStored({ call }: ActionContext): Promise<string | undefined> {
@@ -43,7 +43,10 @@ async function createStored(context: ActionContext): Promise<string> {
   }
 }
 
-/** Adds a part that is in no table and no backup, if the node has one. */
+/**
+ * Mixes the stored secret with one derived from the node's signing key, if it has such a key. The result cannot be
+ * computed from the tables or a backup.
+ */
 async function withSigningKey(context: ActionContext, stored: string): Promise<string> {
   const derived = await derivedSecret(context);
   return derived === '' ? stored : derive(derived + stored, 'default secret');
@@ -60,13 +63,17 @@ async function defaultSecret(context: ActionContext): Promise<{ secret: string; 
 }
 
 /**
- * better-auth believes what it has signed, such as a cached session, so tenants must not share a configured secret.
- * Tenant 1 uses it unchanged, and so can read what an earlier installation has encrypted.
+ * Derives a tenant's secret from the configured one. With a shared secret, a signed value of one tenant, such as a
+ * cached session, would be valid in another. Tenant 1 uses the secret unchanged, so that it can read what an earlier
+ * installation has encrypted.
  */
 const forTenant = (secret: string, tenantId: number): string =>
   tenantId === 1 || !secret ? secret : derive(secret, `tenant ${tenantId}`);
 
-/** The versioned secrets, which better-auth prefers to `secret`. It also reports a malformed entry. */
+/**
+ * The versioned secrets, which better-auth prefers to `secret`. A malformed entry is passed on, for better-auth to
+ * report.
+ */
 function versionedSecrets(options: BetterAuthOptions, tenantId: number): BetterAuthOptions['secrets'] {
   const listed = (process.env['BETTER_AUTH_SECRETS'] || undefined)?.split(',').map((entry) => {
     const [, version, value = ''] = /^\s*(\d+)\s*:(.*)$/s.exec(entry) ?? [];

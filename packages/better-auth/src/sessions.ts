@@ -1,4 +1,4 @@
-// Deletes sessions: any number of them, in a full tenant, and when they have expired.
+// Deletes sessions in three cases: in bulk, for a ban in a tenant whose storage is full, and after they expire.
 import type { Filter } from './conditions.ts';
 import type { Row } from './store.ts';
 import { type Call, type Perform, transact } from './transaction.ts';
@@ -7,7 +7,10 @@ const model = 'session';
 
 /** Sessions that one mutation deletes, unless they are very large. */
 const pageRowsMax = 250;
-/** Sessions that are left to a transaction. Even rows of the largest size fit its limits. */
+/**
+ * `deleteSessions` leaves this many sessions for the caller's transaction to delete. That many rows fit a mutation's
+ * limits even at the largest row size.
+ */
 const lastRowsMax = 20;
 
 /**
@@ -55,8 +58,8 @@ export const banWhenFull = (call: Call, filter: Filter, set: Row, userColumn: st
 
 /**
  * Returns a function that examines the next page of sessions, and deletes the expired ones. Each new session calls it,
- * so sessions are examined far faster than they are added, without an index or a timer. The rows have no expiry of
- * their own, because an earlier release or the application could extend a session without moving it.
+ * so sessions are examined far faster than they are added, without an index or a timer. The database's row expiry is
+ * not used, because an earlier release or the application could extend a session without extending the row's expiry.
  */
 export function sweeper(alone: Perform): (expiryColumn: string) => Promise<void> {
   let lastId: unknown;

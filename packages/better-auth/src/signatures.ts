@@ -1,5 +1,6 @@
-// better-auth checks signatures with one secret. During a rotation the nodes use two, so a request's cookies and link
-// that the accepted secret has signed get the current one's signature before better-auth, or any hook, sees them.
+// better-auth checks signatures with one secret, but during a rotation two are valid: `current` and `accepted`. So a
+// cookie or link token that was signed with `accepted` is signed again with `current` before better-auth or any hook
+// sees the request.
 import { createHmac } from 'node:crypto';
 import { unescape } from 'node:querystring';
 import type { Auth } from 'better-auth';
@@ -16,8 +17,8 @@ interface ApiInput {
 }
 
 /**
- * A cookie and a link's token both end with a dot and the HMAC of what precedes it. Null unless the accepted secret has
- * signed it.
+ * Replaces a signature by `accepted` with one by `current`, or returns null if `accepted` did not sign the text.
+ * Cookies and link tokens both have the form `value.HMAC`.
  */
 function signAgain(text: string, encoding: 'base64' | 'base64url', { accepted, current }: Rotation): string | null {
   const value = text.slice(0, text.lastIndexOf('.'));
@@ -27,7 +28,8 @@ function signAgain(text: string, encoding: 'base64' | 'base64url', { accepted, c
 }
 
 /**
- * Each matches what precedes a value, and the value. The bearer plugin's token is the value of the session's cookie.
+ * Patterns that find signed values, by header. Group 1 is a prefix, and group 2 the value. The bearer plugin's token
+ * has the same form as the session cookie's value.
  */
 const signedHeaders = { cookie: /(=)([^;\s]{45,})/g, authorization: /^(bearer +)(\S+)/i };
 

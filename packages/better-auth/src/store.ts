@@ -34,7 +34,8 @@ const revocationTtlMs = 2 * tokenTtlMs;
 export const digestOf = ({ rows }: Found): string => createHash('sha256').update(JSON.stringify(rows)).digest('base64');
 
 /**
- * The columns are known only at run time, so the handle takes the types of an untyped table. It still converts Dates.
+ * Returns a model's table definition, cast to a name so that `tx.table` gives an untyped handle: the columns are known
+ * only at run time. The handle still gets the definition, and so converts Dates.
  */
 const definitionOf = (tables: Tables, model: string): string => tables[model] as unknown as string;
 

@@ -13,7 +13,9 @@ type Reference = NonNullable<TableDefinition['references']>[string];
 
 const nameLengthMax = 64;
 
-/** better-auth turns lists and JSON into text. */
+/**
+ * Column types by better-auth's field type. All other fields are text, because better-auth serializes lists and JSON.
+ */
 const columnTypes: Readonly<Record<string, string>> = { number: 'float', boolean: 'bool', date: 'timestamp' };
 
 const deleteRules = {

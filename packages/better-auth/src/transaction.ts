@@ -43,10 +43,10 @@ const withoutListing = (steps: readonly Step[], ended: object): readonly Step[] 
   );
 
 /**
- * Runs `work` as one serializable transaction, although a mutation cannot wait for it. From the first write on, each
- * operation runs in a mutation that repeats the earlier ones and rolls back. A last mutation repeats them all, and
- * commits if each has the same result. The cost is quadratic, but better-auth's transactions have few operations, and a
- * mutation's limits bound them.
+ * Runs `work` as one serializable transaction, although `work` is asynchronous and mutations are not. From the first
+ * write on, each operation runs in a mutation that repeats the earlier ones and rolls back. A last mutation repeats
+ * them all, and commits if each has the same result. The cost is quadratic, but better-auth's transactions have few
+ * operations, and a mutation's limits bound them.
  */
 export async function transact<T>(call: Call, work: (perform: Perform) => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {

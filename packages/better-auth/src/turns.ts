@@ -43,7 +43,8 @@ export class Turns {
 
 async function admit(queue: Queue, capacity: () => Promise<number> | number): Promise<boolean> {
   for (;;) {
-    // A turn that ends while the capacity is read still counts, because the result may not show its effect.
+    // Read `running` before awaiting the capacity. A request that ends meanwhile must still count as running, because
+    // the capacity may not reflect its outcome yet.
     const { running } = queue;
     const runningMax = await capacity();
     if (runningMax <= 0) return false;

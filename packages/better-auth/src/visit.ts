@@ -4,7 +4,7 @@
 /** A request that better-auth may handle. */
 export interface Visit {
   readonly request: Request;
-  /** Below the base path, such as `/sign-in/email`. */
+  /** The request's path relative to the base path, such as `/sign-in/email`. */
   readonly path: string;
   readonly bytes: number;
   /** The members of the body that name an account or a profile. */
@@ -17,7 +17,10 @@ export interface Visit {
  */
 const takesLists = /^\/(sign-in\/(social|sso)|link-social|(admin|organization)\/.*(permission|role|member))/;
 
-/** Values in a body. Without the edition, an additional field may have as many as a row can hold as JSON. */
+/**
+ * The most values in a request body. If the module's edition predates `bounded-profiles` (`hasEdition` is false), most
+ * paths allow as many as a row can hold as JSON, for the sake of application-defined fields.
+ */
 export const valuesMaxOf = (path: string, hasEdition: boolean): number =>
   hasEdition || takesLists.test(path) ? 10_000 : 131_072;
 
@@ -38,7 +41,9 @@ export function formatOf({ headers }: Request): Format {
 
 const [quote, backslash, comma, bracket, brace, ampersand] = Buffer.from('"\\,[{&');
 
-/** At least the number of values, without building any. An empty list or object counts twice. */
+/**
+ * Returns an upper bound on the number of values in a body, without parsing it. An empty list or object counts twice.
+ */
 export function countValues(body: Uint8Array, format: Format): number {
   let [count, isText] = [1, false];
   for (let at = 0; format !== 'other' && at < body.length; at++) {
