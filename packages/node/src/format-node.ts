@@ -40,7 +40,7 @@ export function formatNode(config: NodeConfig): Promise<void> {
 const foundingState = (config: NodeConfig): DurableState =>
   initialDurableState(config.checkpointInterval ?? checkpointIntervalOpsDefault);
 
-/** Small files, because a start allocates and reads them in full. */
+/** The log's layout for a node in memory. Its files are small, because starting allocates and reads them in full. */
 const memoryGeometry: Geometry = { segmentBytes: 4_194_304, headerSlots: 4096 };
 
 /** Creates and formats a data directory in memory. Closing it discards the data. */

@@ -35,7 +35,7 @@ const samePressMs = 200;
 /** The third signal exits at once. The second is usually from an operator who did not see the first take effect. */
 const forceExitAtSignal = 3;
 
-/** How many of a module's late errors are printed before the node has a logger. */
+/** How many uncaught errors of the application's callbacks are printed before the node has a logger. */
 const earlyFaultsMax = 5;
 
 const stopSignals = ['SIGINT', 'SIGTERM'] as const;
@@ -58,7 +58,8 @@ export async function runNode(options: RunOptions): Promise<number> {
   let node: RunningNode | undefined;
   const runsApplication = config.functions !== undefined || config.machine !== undefined || config.deploys === 'allow';
   if (runsApplication) endOnOwnErrors(() => node, complain);
-  // Under TLS, only the watchdog's thread can show the peers that a busy node is alive.
+  // Start the watchdog thread for TLS too. A blocked main thread cannot write to TLS sockets, so only that thread can
+  // tell the peers that a busy node is alive.
   else if (config.tlsCert !== undefined)
     watchdog.start((error) =>
       complain(`a slow op may cause a failover, because no thread can be started: ${String(error)}`),
@@ -91,7 +92,8 @@ export async function runNode(options: RunOptions): Promise<number> {
   }
   release();
   complain(end.message);
-  // The directory stays locked until the process exits. The replica has already stopped.
+  // Exit without a clean stop, because the replica has already stopped. The directory's lock is released when the
+  // process exits.
   return 1;
 }
 
@@ -108,19 +110,25 @@ function announce(node: RunningNode, config: NodeConfig, say: (line: string) => 
   process.send?.({ type: 'up', replica, endpoint: node.endpoint, adminUrl: node.adminUrl }, () => {});
 }
 
-/** A signal during the start reloads after it. Returns a function that removes the handler. */
+/**
+ * Reloads the node on SIGHUP. A signal that arrives during the start takes effect after it. Returns a function that
+ * removes the handler.
+ */
 function reloadOnHangup(starting: Promise<RunningNode>): () => void {
   const reload = (node: RunningNode): Promise<void> => {
     node.journal.write('info', 'SIGHUP: reloading certificates, keys and functions, and the settings', {});
     return node.reload();
   };
-  // `runNode` reports a failed start.
+  // Ignore a failed start here, because `runNode` reports it.
   const onSignal = (): void => void starting.then(reload, () => {});
   process.on('SIGHUP', onSignal);
   return () => process.off('SIGHUP', onSignal);
 }
 
-/** `dev` asks for this after a save. A request that arrives during the start waits in the channel. */
+/**
+ * Reloads the functions when the parent process asks over IPC, as `kimberlite dev` does after a file is saved. A
+ * request that arrives during the start waits in the channel.
+ */
 function reloadOnRequest(node: RunningNode): void {
   process.on('message', async (message: { readonly type?: unknown } | null) => {
     if (message?.type !== 'reload-functions') return;

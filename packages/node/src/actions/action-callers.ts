@@ -20,9 +20,12 @@ export interface ActionCallersOptions {
   readonly callers: () => HttpCallers;
   /** Whether the replica cannot tell yet if a token was revoked. */
   readonly mayMissRevocations: () => boolean;
-  /** Waits while the node loads its release. Resolves with why it has not, or null. */
+  /** Waits while the node loads its release. Resolves with null once it is loaded, or with the reason why it is not. */
   readonly releaseReady?: () => Promise<string | null> | undefined;
-  /** Why the token's tenant or list rules out the name, or null. */
+  /**
+   * Returns why the token may not call the function `name` in this tenant, judging by its `tenantId` and `tables`, or
+   * null if it may.
+   */
   readonly grantDenial: (caller: Caller, tenantId: number, name: string | null) => string | null;
   /** `TenantMoved`, if another cluster serves the tenant. */
   readonly movedError: (tenantId: number) => ErrorReport | undefined;
@@ -62,7 +65,10 @@ const holderOf = (credentials: Credentials | undefined): Caller | undefined =>
     ? { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null }
     : credentials?.caller;
 
-/** The caller as a run's calls name it. It has no expiry, because an admitted run outlasts its token. */
+/**
+ * The identity under which a running action or route calls functions. It has no expiry, because an admitted run may
+ * outlast its token.
+ */
 function runHolderOf(identity: Identity | undefined): Caller | undefined {
   if (identity?.isVerified !== true || identity.caller.isVisitor === true) return holderOf(identity);
   return { ...identity.caller, expiresAtMs: withoutToken.expiresAtMs, isPerCall: true };
@@ -148,7 +154,7 @@ export class AdmittedCall {
     this.account = accountOf(this.holder, arrival.address, arrival.tenantId);
   }
 
-  /** How long it may wait and run. */
+  /** The longest that the call may take, including its time in the queue. */
   get timeoutMs(): number {
     return waitMsMax + this.definition.timeoutMs;
   }
@@ -187,7 +193,7 @@ export class AdmittedCall {
       mayRepeat,
       input,
     };
-    // The tokens of a test database never lapse.
+    // Give the run no expiry if the credentials have no `lapsed` check, as in a test database, whose tokens stay valid.
     const expiresAtMs = credentials?.lapsed === undefined ? undefined : credentials.caller.expiresAtMs;
     const handle = this.actions.runs.submit({ job, definition, account, holder, lapsed, expiresAtMs, route });
     if (this.runOwnsShare) void handle.ended.then(this.share.end);

@@ -22,7 +22,7 @@ const headSchema = z.object({
 
 type Request = z.output<typeof headSchema> & { readonly input: string };
 
-/** Bounds the JSON that the node itself parses. It holds any token, even if every character is escaped. */
+/** The largest JSON header of a request frame. Any token fits, even if every character is escaped. */
 const headBytesMax = 7 * tokenLengthMax;
 const keepAliveMs = 3000;
 
@@ -61,10 +61,13 @@ export interface ActionConnectionOptions {
 export class ActionConnection {
   private readonly options: ActionConnectionOptions;
   private readonly running = new Set<RunHandle>();
-  /** Null until the first frame. */
+  /** The login from the connection's first frame. Null until that frame arrives. */
   private login: { readonly token: string | undefined } | null = null;
   private keepAlive: NodeJS.Timeout | undefined;
-  /** Set once its token is signed out. It then only delivers the results of the running actions. */
+  /**
+   * Set once the connection's token is signed out. The connection then refuses new calls, but still delivers the
+   * results of running actions.
+   */
   ending: { readonly reason: string; readonly close: () => void } | null = null;
 
   constructor(options: ActionConnectionOptions) {
@@ -108,7 +111,7 @@ export class ActionConnection {
     return login.value === undefined ? err(refusal(401, 'Unauthenticated', 'the token is not a JWT')) : login;
   }
 
-  /** Returns a refusal, or null. */
+  /** Starts the requested action and returns null, or returns the refusal. */
   private run(
     { id, name, tenantId, input, idempotencyKey, token }: Request,
     credentials: Identity | undefined,

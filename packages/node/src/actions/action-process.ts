@@ -29,8 +29,8 @@ export interface ProcessEvents {
 }
 
 /**
- * Functions that were passed as values cannot move to another process. They run in this one, where a test's mocks
- * apply.
+ * Runs the handlers in the node's own process. This is for functions that were passed as objects, as in tests, because
+ * a child process could not load them and would not see the test's mocks.
  */
 export function runInThisProcess(functions: Functions, events: ProcessEvents, spool: SpoolOptions): ActionProcess {
   const received = (message: SentFromExecutor): FromExecutor => {
@@ -94,7 +94,8 @@ export class ActionChild implements ActionProcess {
         .on('error', failed)
         .on('exit', (code, signal) => this.end(describeExit(code, signal, memoryBytes)));
       this.channel = new Channel(this.child.stdio[3] as Duplex, (message) => this.receive(message));
-      // The child writes here while a burst of responses keeps it from its event loop.
+      // A second pipe carries heartbeats, which the child writes synchronously while a burst of responses blocks its
+      // event loop.
       (this.child.stdio[4] as Duplex).on('data', () => this.receive({ type: 'heartbeat' })).on('error', () => {});
       this.send(load);
     } catch (error) {

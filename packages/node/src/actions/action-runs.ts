@@ -35,7 +35,7 @@ export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'end
   readonly runsMax: number;
   /** The origin of the first name in `domains`. */
   readonly origin?: string | undefined;
-  /** The limit of each process. */
+  /** The memory limit of each child process that runs actions and routes. */
   readonly memoryBytes?: number | undefined;
   /** Handles a handler's request for a call, a token or a secret. Never rejects. */
   readonly answer: (request: RunRequest, question: Question) => Promise<Reply>;
@@ -68,9 +68,10 @@ const mayHaveSignedOut = ({ asking, mutatedMs }: Run): boolean =>
 const endsSessionsMark = Symbol.for('kimberlite.endsSessions');
 
 /**
- * better-auth makes further calls after it has deleted a session, as when it deletes a user. If the request carries
- * that session's token, aborting would leave this work half done. The route is public and takes its authority from the
- * cookie, so it may go on calling once a mutation has shown that the token was valid.
+ * Whether better-auth's route may keep calling functions although its caller's token was just signed out. better-auth
+ * makes further calls after deleting a session, as when it deletes a user, and aborting would leave that work half
+ * done. This is safe because the route is public and takes its authority from the cookie, and its recent mutation has
+ * shown that the token was valid.
  */
 const mayFinishSignOut = ({ definition, mutatedMs }: Run): boolean =>
   endsSessionsMark in definition && performance.now() - mutatedMs < signOutGraceMs;
@@ -97,12 +98,12 @@ export function failureOf(reply: Reply): CallFailure | null {
   return typeof reply.value !== 'string' && reply.value.result.type === 'failure' ? reply.value.result.failure : null;
 }
 
-/** Why the run ends in place of getting this reply, or null. */
+/** Returns why the run must be aborted instead of receiving this reply, or null to deliver the reply. */
 function reasonToEnd({ account, holder }: RunRequest, asked: Question, reply: Reply): string | null {
   const failure = failureOf(reply);
   if (failure === null) return null;
-  // End a started action whose tenant is frozen or has moved. If its handler saw the error, it would use up an attempt
-  // or give up its work.
+  // Abort a background action (one that a mutation started) if its tenant is frozen or has moved. If its handler saw
+  // the error, it would use up an attempt or give up its work.
   if (account.tenant === 'started' && ['TenantFrozen', 'TenantMoved'].includes(failure.code))
     return 'its tenant is frozen or has moved';
   // End the run if its caller's own token was refused: the primary learns of a revocation before this node does.
@@ -233,8 +234,8 @@ export class ActionRuns {
     // the data indefinitely.
     if (run.hasHead && hasExpired(run)) return this.abort(run.id, tokenExpired);
     const { question, asked } = message;
-    // Count only calls made with the caller's own token. The primary refuses those once the token is revoked, so they
-    // cannot return later data.
+    // While `asking` is above zero, the run survives its caller's sign-out. So count only calls made with the caller's
+    // own token: the primary refuses those after a revocation, so they cannot leak later data.
     const own = Number(asked.type === 'call' && asked.token === undefined);
     run.asking += own;
     void this.options.answer(run, asked).then((reply) => {

@@ -7,9 +7,15 @@
 
 import type { Job } from './protocol/messages.ts';
 
-/** The idle runs at once that show a kind of request to be a long poll. A single slow request shows nothing. */
+/**
+ * A kind of request counts as a long poll once this many of its runs are idle at the same time. A single one may merely
+ * be slow.
+ */
 const idleRunsMin = 4;
-/** The kinds that a route remembers, and the characters of each. Callers choose the paths. */
+/**
+ * Limits on the number of request kinds that a route remembers, and on the length of each. Kinds derive from paths,
+ * which callers choose.
+ */
 const remembered = { kindsMax: 1024, lengthMax: 200 } as const;
 
 interface Run {
@@ -28,7 +34,7 @@ function kindOf({ job: { input } }: Run): string {
 
 /** Learns which kinds of request to one route are long polls. */
 export class LongPolls {
-  /** Oldest first. */
+  /** The classification of each kind of request (see `kindOf`), oldest first. */
   private readonly known = new Map<string, 'poll' | 'download'>();
   private readonly idle = new Map<string, Set<Run>>();
 

@@ -22,15 +22,15 @@ export interface NodeActionsOptions {
   readonly calls: RunCalls;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
-  /** Where unread responses wait. Absent if the node has no disk. */
+  /** The directory for responses that their clients have not read yet. Absent if the node has no disk. */
   readonly spoolDirectory?: string | undefined;
   /** Whether a test controls the clock. Backoffs then have no jitter, so that the test can skip to a retry. */
   readonly hasTestClock?: boolean;
 }
 
 /**
- * Started actions may get a second child process. At most this share of the memory that the first child leaves is set
- * aside for it, so a small node keeps most of its cache.
+ * Background actions, which mutations start, may get a second child process. At most this share of the memory that the
+ * first child leaves is set aside for it, so a small node keeps most of its cache.
  */
 const startedMemoryShareMax = 0.25;
 
@@ -39,9 +39,9 @@ const definitionsOf = ({ functions = {} }: FunctionSource): [string, Action | Ro
     ['action', 'route'].includes(entry[1].kind),
   );
 
-/** A node's actions and routes: it follows their module, and reports their runs. */
+/** Runs a node's actions and routes, switches to their new code when the module reloads, and reports on their runs. */
 export class NodeActions {
-  /** Awaited actions and routes. */
+  /** The runs that a client waits for: routes and directly called actions. Background actions go through `port`. */
   readonly runs: ActionRuns;
   readonly port: StartedRuns;
   router = new Router([]);
@@ -122,8 +122,8 @@ export class NodeActions {
   }
 
   /**
-   * Returns the routes' runs if the module's started actions share their process, or null if they get their own. A
-   * module without an edition shares by default, because it may pass data from a started action to a route in a
+   * Returns `runs` if background actions share the routes' child process, or null if they get their own. A module that
+   * declares no `edition` shares by default, because it may pass data from a background action to a route in a
    * variable.
    */
   private sharedWith(functions: object): ActionRuns | null {

@@ -22,9 +22,9 @@ function split(group: readonly Attempt[]): Attempt[][] {
 }
 
 /**
- * Repeats the attempts of started actions that shared a process when it ended. They run in a spare process, in ever
- * smaller groups, so only one that ends a process alone fails. Otherwise all would retry at the same times, and fail
- * together for good.
+ * Finds which background action crashed a child process that several attempts shared. The attempts run again in a spare
+ * process, in ever smaller groups, and only an attempt that crashes the process on its own counts as failed. Otherwise
+ * the healthy actions would retry together with the faulty one, and use up their attempts.
  */
 export class Reruns {
   private readonly open: () => ActionRuns | null;
@@ -55,7 +55,7 @@ export class Reruns {
     };
   }
 
-  /** Call it once `open` returns null. */
+  /** Ends the spare process. Call this only once `open` returns null, so that no new one starts. */
   async stop(): Promise<void> {
     await this.spare?.stop(0);
   }

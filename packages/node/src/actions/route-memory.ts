@@ -45,7 +45,10 @@ const pacedOptionOf = ({ definition }: Run): boolean | undefined =>
 
 /** Charges callers for what routes hold in the child: unread responses, and request bodies above the usual limit. */
 export class RouteMemory {
-  /** Whether a route without the option `paced` is paced, apart from its long polls. The module's edition decides. */
+  /**
+   * The default for a route's `paced` option, which strictly limits how many runs begin at once (see route-pace.ts). It
+   * depends on the module's `edition`, and does not apply to long polls.
+   */
   pacesByDefault = false;
   private readonly held: Share;
   private readonly charges = new Map<Run, number>();
@@ -66,7 +69,10 @@ export class RouteMemory {
     return this.fits(run) && (this.routes.get(run.job.name)?.pace.admits(run, performance.now(), isFixed) ?? true);
   }
 
-  /** A caller's runs of the same kind begin in order, so `admits` is asked only about the first. */
+  /**
+   * Groups the runs that `admits` treats alike: by route, with large uploads apart. A caller's runs of one kind begin
+   * in order, so only the first needs testing.
+   */
   readonly kindOf = (run: Run): string => (this.uploadOf(run) > 0 ? `upload ${run.job.name}` : run.job.name);
 
   begin(run: Run): void {
@@ -80,7 +86,7 @@ export class RouteMemory {
     const { held } = this;
     const { account } = run;
     const route = this.routeOf(run);
-    // One chunk does not count as growth, because the end of a spooled response returns to memory as one.
+    // Do not count up to one chunk as growth, because the last chunk of a response on disk is read back into memory.
     const grows = bytes > Math.max(chunkBytesMax, isFirst ? 0 : (this.charges.get(run) ?? 0));
     const size = bytes + spooledBytes;
     if (isFirst || grows) route.bytes = Math.max(size, route.bytes / 2);
@@ -134,7 +140,7 @@ export class RouteMemory {
     this.charge(run, 0);
   }
 
-  /** A long poll begins at once, or it could miss its event. */
+  /** Whether the run is a recognised long poll. Such a run is never held back, because it could miss its event. */
   private isLongPoll(run: Run): boolean {
     return (
       this.routes.get(run.job.name)?.polls.has(run) === true && pacedOptionOf(run) !== true && this.uploadOf(run) === 0

@@ -10,7 +10,10 @@
 import { type Account, Share, YoungMap } from '@kimberlite/base/internal';
 import { assumedResponseBytes, downloadBytesMin, paceMs } from './protocol/limits.ts';
 
-/** The narrowest window. With `paceMs.min`, it lets a visitor begin 120 slow runs a second. */
+/**
+ * The minimum width of the window, in runs. With `paceMs.min`, it lets an anonymous caller begin 120 slow runs a
+ * second.
+ */
 const runsMin = 8;
 /** The part of the window that one caller and one tenant can take. */
 const share = { caller: 3 / 4, tenant: 7 / 8 } as const;
@@ -29,10 +32,13 @@ export class RoutePace<Run extends { readonly account: Account }> {
   private readonly recent = new YoungMap<Run, number>();
   private readonly counts = new Share();
   private largestBytes = assumedResponseBytes;
-  /** Places that the window has gained, so that it does not limit a steady load. They do not raise a visitor's part. */
+  /**
+   * Extra places by which the window has widened to fit a steady load. They do not raise the limit of an anonymous
+   * caller.
+   */
   private gained = 0;
   private firstPeriods: number = burstPeriods.first;
-  /** Set while runs have to wait. */
+  /** When the current burst began, which is when a run first had to wait. Null outside a burst. */
   private burstSinceMs: number | null = null;
   /** Since the last `narrow`: the most runs in the window, and whether one had to wait. */
   private peak = 0;
@@ -51,7 +57,7 @@ export class RoutePace<Run extends { readonly account: Account }> {
     return Math.max(runsMin, Math.floor(this.capacity / this.largestBytes));
   }
 
-  /** With `isFixed`, the window gains no places. */
+  /** Whether the window has a place for the run now. With `isFixed`, the window does not widen under a steady load. */
   admits({ account }: Run, nowMs: number, isFixed: boolean): boolean {
     const { fitting, firstPeriods } = this;
     const periodMs = Math.min(paceMs.max, (paceMs.min * fitting) / runsMin);

@@ -19,7 +19,7 @@ export interface RunCallsOptions {
 
 type Call = Omit<Extract<Question, { type: 'call' }>, 'type'>;
 
-/** Reads nothing, but is admitted and ordered like any query. */
+/** An empty batch of queries, used to check a token. It reads nothing, but is authorized and ordered like any query. */
 const emptyRead: Call = { name: '_batch', input: '[]', idempotencyKey: undefined, token: undefined };
 
 /**
@@ -44,7 +44,10 @@ function refusalOf({ name, token }: Call): Reply | null {
   return err(failure('Unauthenticated', 'not-applied', `token: must be text of at most ${tokenLengthMax} characters`));
 }
 
-/** Answers the questions of handlers. The run decides the tenant, whatever the child sends. */
+/**
+ * Serves handlers' requests for calls, tokens and secrets. The tenant always comes from the node's record of the run,
+ * never from the child process's message.
+ */
 export class RunCalls {
   private readonly options: RunCallsOptions;
 

@@ -49,8 +49,8 @@ export interface RunRequest {
 }
 
 /**
- * The node's record of one run. It is a class, because V8 may come to allocate a literal in the old generation, where
- * each run would keep its whole request alive.
+ * The node's record of one run. It is a class because V8 may start allocating a long-lived object literal directly in
+ * the old generation. There, a finished run would keep its whole request in memory until a full collection.
  */
 export class Run implements RunRequest {
   readonly id: number;
@@ -63,7 +63,7 @@ export class Run implements RunRequest {
   readonly expiresAtMs: RunRequest['expiresAtMs'];
   readonly route: RunRequest['route'];
   lastStage: Stage | undefined;
-  /** Limits the wait, and then the run. */
+  /** The run's timeout: first for its wait in the queue, and then for its execution. */
   timer: NodeJS.Timeout | undefined;
   /** Whether the handler waits for its request's body, which has a timeout of its own. */
   isPulling = false;

@@ -10,13 +10,13 @@ import { Reruns } from './reruns.ts';
 import type { Launch } from './supervisor.ts';
 
 /**
- * The process ends after this long without work. It is long, because the next attempt then waits for the module to
- * load.
+ * The separate process for background actions ends after this long without work. The time is generous, because the next
+ * attempt must then wait for the module to load.
  */
 const idleMsMax = 600_000;
 /**
- * Jitter spreads the retries of a batch. It only adds, so that the attempts still span the outage that they were chosen
- * for.
+ * The most jitter that is added to a retry delay, in thousandths of the delay. Jitter never shortens a delay, so the
+ * retries still span as long an outage as the application planned for.
  */
 const jitterPermilleMax = 500;
 
@@ -47,7 +47,10 @@ function endOfAttempt(end: RunEnd, hasJitter: boolean): ActionEnd {
   }
 }
 
-/** Runs the attempts of started actions. A process of their own exists only while there is such work. */
+/**
+ * Runs the attempts of started actions, which mutations queue to run in the background. If they have a separate child
+ * process, it starts on demand and ends when idle.
+ */
 export class StartedRuns implements ActionPort {
   /**
    * The attempts that run in the separate process for started actions. Some may remain after a reload to a module that
@@ -59,7 +62,9 @@ export class StartedRuns implements ActionPort {
   private readonly hasJitter: boolean;
   private actions: ReadonlyMap<string, Action> = new Map();
   private launch: Launch | null = null;
-  /** Set while there is a process for the current module. */
+  /**
+   * The timer that ends the separate process when it is idle. Set while such a process exists for the current module.
+   */
   private idle: NodeJS.Timeout | undefined;
 
   constructor(options: ActionRunsOptions, hasJitter: boolean, shared: ActionRuns | null) {
@@ -88,7 +93,10 @@ export class StartedRuns implements ActionPort {
     return this.own.slots.used + this.reruns.size;
   }
 
-  /** Running attempts finish with the previous module, in the process where they began. */
+  /**
+   * Switches to the actions of a newly loaded module. Running attempts finish with the previous module, in the process
+   * where they began.
+   */
   use(actions: ReadonlyMap<string, Action>, launch: Launch | null, shared: ActionRuns | null): void {
     this.shared = shared;
     this.actions = actions;

@@ -17,10 +17,13 @@ export class Supervisor {
   /** The runs of each process, oldest process first. */
   private readonly processes = new Map<ActionProcess, Set<number>>();
   private current: ActionProcess | null = null;
-  /** The process that `prepare` has started. `settle` takes why it will never be ready, or null once it is. */
+  /**
+   * The process that `prepare` has started. `settle` is called with null when it is ready, or with the reason why it
+   * failed.
+   */
   private next: { readonly process: ActionProcess; readonly settle: (why: string | null) => void } | null = null;
   private restart: NodeJS.Timeout | undefined;
-  /** Processes that have ended since a run began. */
+  /** How many processes have ended since a run last began. It sets the restart backoff. */
   private failures = 0;
   /** Why the last process ended, until the next is ready. */
   private problem: string | null = null;
@@ -66,7 +69,7 @@ export class Supervisor {
     this.next = null;
   }
 
-  /** Call it only while `isReady`. */
+  /** Assigns a run to the current process, and returns that process. Call this only while `isReady`. */
   assign(run: number): ActionProcess {
     const process = this.current as ActionProcess;
     this.processes.get(process)?.add(run);

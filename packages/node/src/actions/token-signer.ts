@@ -42,8 +42,9 @@ export class TokenSigner {
         'signToken: pass { subject } as text, and optionally role, tables, ttlMs, session and claims',
       );
     const key = await this.key();
-    // Wait until this node's clock has passed the log time that the run has seen. If that is too far ahead, revocations
-    // carry the wall time instead, so it is enough to let the current millisecond pass.
+    // Wait until this node's clock has passed `seenUs`, so that the token is issued after any revocation that the run
+    // has seen. If log time is over `clockWaitMsMax` ahead, revocations carry wall-clock time instead, so it is enough
+    // to let the current millisecond pass.
     const behindMs = Math.max(0, seenUs / 1000 - Date.now());
     if (seenUs > 0) await sleep((behindMs <= clockWaitMsMax ? behindMs : 0) + 2);
     const token = await createToken({
@@ -78,10 +79,10 @@ export class TokenSigner {
     return createHmac('sha256', this.parsed.privatePart).update(`kimberlite sign-in ${tenantId}`).digest('base64url');
   }
 
-  /** The file is read each time, so that a rotation needs no reload. */
+  /** Returns the signing key as PEM text. The file is read each time, so that a rotation needs no reload. */
   private async key(): Promise<string> {
     const { config } = this.options;
-    // A node without authentication believes any signature.
+    // Sign with a throwaway key if authentication is off, because the node then checks no signatures.
     if (authModeOf(config) === null) return (this.throwawayKey ??= generateSigningKey().privateKey);
     if (config.authSigningKey === undefined)
       throw new Error('signToken: this node has no signing key; set authSigningKey to the path of signing-key.pem');

@@ -28,8 +28,9 @@ export type AdminAccess = (request: IncomingMessage, route: string, role: Requir
 export interface AdminGuard {
   readonly authorize: AdminAccess;
   /**
-   * Whether an admitted request may be sent data that the node has read by now. False once its token has expired, is
-   * revoked or has lost its key, and while the node cannot tell.
+   * Whether the token of an already authorized request is still valid; check it before sending newly read data. False
+   * once the token has expired or is revoked, or its key is no longer trusted, and while the node may have missed
+   * revocations.
    */
   readonly isStillAdmitted: (request: IncomingMessage) => boolean;
   /** What an admitted request's token allows. Undefined if the node does not check tokens. */

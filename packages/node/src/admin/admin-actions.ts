@@ -3,8 +3,8 @@ import type { MemberChange } from '@kimberlite/vsr';
 /** Operator actions. Only the primary performs them; another node returns a refusal. */
 export interface AdminActions {
   /**
-   * Fences off that replica's incarnation (Table H, replica replacement). The caller guarantees that it never runs
-   * again.
+   * Retires the replica's current incarnation, so that a new one can replace it and messages of the old one are
+   * ignored. The caller guarantees that the old one never runs again.
    */
   readonly replace: (replica: number) => Promise<ReplaceAnswer>;
   /** Requests a membership change. A dry run changes nothing. */
@@ -14,7 +14,7 @@ export interface AdminActions {
    * `primaryZones` is then suspended for a while.
    */
   readonly transfer: (to?: number) => TransferAnswer | Promise<TransferAnswer>;
-  /** Has the certificate of `domains` ordered now. It answers before the order ends. */
+  /** Starts an ACME order for the certificate of `domains`, and resolves without waiting for the order to finish. */
   readonly renewCertificate?: () => Promise<TransferAnswer>;
 }
 
@@ -56,8 +56,8 @@ export type ChangeAnswer =
 export type TransferAnswer = { readonly ok: true } | Refusal;
 
 /**
- * A web page cannot send this header without a CORS preflight, so it cannot make a browser run an action. The value is
- * the target cluster's id; older releases send "1".
+ * The header that every operator action must carry. A web page cannot send this header without a CORS preflight, so it
+ * cannot make a browser run an action. The value is the target cluster's id; older releases send "1".
  */
 export const actionHeader = 'x-kimberlite-action';
 

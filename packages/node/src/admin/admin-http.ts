@@ -140,7 +140,10 @@ export class AdminHttp {
     if (isOpen || (await this.admits(request, response, 'read'))) return this.route(path, response);
   }
 
-  /** Authorizes a request, or sends the refusal. Only an admitted request's connection is safe from being displaced. */
+  /**
+   * Authorizes a request, or sends the refusal. Once authorized, the connection can no longer be closed to make room
+   * for newer ones.
+   */
   private async admits(request: IncomingMessage, response: ServerResponse, role: Requirement): Promise<boolean> {
     const refusal = await this.options.authorize(request, request.url ?? '/', role);
     if (refusal === null) {
@@ -156,7 +159,9 @@ export class AdminHttp {
     return false;
   }
 
-  /** The command line's `member`, `recover` and `transfer`. The body is not read. */
+  /**
+   * Runs an operator action, as sent by `kimberlite member`, `recover` and `transfer`. The request's body is not read.
+   */
   private async act(request: IncomingMessage, response: ServerResponse): Promise<void> {
     if (!(await this.admits(request, response, 'admin'))) return;
     const cluster = { meant: request.headers[actionHeader], own: this.options.status().cluster };

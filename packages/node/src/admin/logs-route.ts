@@ -6,7 +6,7 @@ import type { AdminGuard } from './admin-access.ts';
 import { type AdminRoute, replyJson } from './admin-route.ts';
 
 const periodMs = 1000;
-/** Readers are limited because each may search the whole output once per period. */
+/** The most clients that may follow the handlers' output at once. Each may search the whole buffer every second. */
 const readersAtMost = 16;
 
 function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {
@@ -16,8 +16,9 @@ function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {
 }
 
 /**
- * The output of handlers for the dashboard, as one line of JSON per second. A browser cannot put its token on the
- * WebSocket of `kimberlite logs`, and each poll would add a line to the audit log.
+ * The output of handlers for the dashboard, as one line of JSON per second. It is a streamed HTTP response, because a
+ * browser cannot set the Authorization header on the WebSocket that `kimberlite logs` uses, and polling would add an
+ * audit log line per request.
  */
 export function logsRoute(
   output: HandlerOutput,

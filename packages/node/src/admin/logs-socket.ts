@@ -29,7 +29,10 @@ export interface LogsOptions {
   readonly isStillAdmitted: () => boolean;
 }
 
-/** Closes the connection of a reader that stalls, or that asks without reading. It can return with its cursor. */
+/**
+ * Serves the handlers' output on a WebSocket, one batch per request. It disconnects a reader that stalls or that asks
+ * without reading; the reader can reconnect and resume from its cursor.
+ */
 export function serveLogs(socket: WebSocket, { output, authorize, isStillAdmitted }: LogsOptions): void {
   const end = (): void => socket.terminate();
   let deadline = setTimeout(end, 2 * handshakeTimeoutMs).unref();
@@ -49,7 +52,10 @@ export function serveLogs(socket: WebSocket, { output, authorize, isStillAdmitte
   socket.on('error', end).on('message', (data: Buffer) => void answer(data).catch(end));
 }
 
-/** Asks one replica for each answer as the caller wants it. Throws when the connection fails or the signal fires. */
+/**
+ * Yields batches of handler output from one replica, and requests each only when the consumer is ready for it. Throws
+ * when the connection fails or the signal fires.
+ */
 export async function* readLogs(
   { endpoint, cluster, replica, token, ca }: Omit<ActionRequest, 'route'>,
   from: OutputCursor | number,

@@ -52,7 +52,7 @@ function partsOf(node: NodeAssembly): NodeParts {
   };
 }
 
-/** Also registers the metrics that the port serves. */
+/** Creates the admin port's server, and registers the metrics that it serves. */
 export function createAdminHttp(node: NodeAssembly, access: OriginCheck, pages: StartOptions['pages']): AdminHttp {
   const parts = partsOf(node);
   watchNode(parts);

@@ -12,8 +12,8 @@ import type { NodeAssembly } from './node-assembly.ts';
 export const versionInForce = (node: NodeAssembly): number => node.host.inspect()?.versions.inForce ?? 0;
 
 /**
- * Makes a client id from a UUID, which is cheap because Node pools its random bytes. The part that is kept in a
- * visitor's id is random too.
+ * Makes a client id from a UUID, which is cheap because Node pools its random bytes. An anonymous caller's id uses only
+ * part of it, and that part is random too.
  */
 const newClient = (): ClientId => randomUUID().replaceAll('-', '') as ClientId;
 

@@ -66,7 +66,8 @@ export function hostOptionsOf(
     isBusy: createBusyMeter(),
     isPublic: (tenantId, name) =>
       node.visitors.admits(tenantId) && (name === null || node.functions.runner.isPublic(name)),
-    // Random, so that no two replicas time out together (pitfall 30: identical jitter seeds).
+    // A random seed for timeout jitter. With equal seeds, replicas would time out together (pitfall 30 in
+    // sim/PITFALLS.md).
     seed: randomBytes(4).readUInt32LE(),
     nonce: randomBytes(16).toString('hex'),
     ports: {

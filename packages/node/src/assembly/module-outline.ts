@@ -3,7 +3,7 @@ import { authModeOf } from '../config/security-config.ts';
 import { encodeSchemaExports } from '../releases/schema-exports.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
-/** An operator's action on the client port. */
+/** The admin route that returns a `ModuleOutline`. It is served on the client port. */
 export const moduleOutlinePath = '/module';
 
 /**

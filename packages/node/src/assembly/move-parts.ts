@@ -6,7 +6,7 @@ import type { HttpRequest } from '../network/client/simple-request.ts';
 import type { HttpResponse } from '../network/client/simple-response.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
-/** The node itself, as the sender of a move's steps. */
+/** The identity with which the node itself submits the steps of a tenant's move to another cluster. */
 const sender = { caller: { ...unrestricted, issuer: '(node)' }, address: '(node)', isEncrypted: false };
 
 export function createSwitchKeeper(node: NodeAssembly): SwitchKeeper {

@@ -77,12 +77,15 @@ import { createWebhook } from './webhook-parts.ts';
  * the parts created before it at once, and the later ones only in callbacks.
  */
 export class NodeAssembly {
-  /** Null for tables, and for data in memory. */
+  /**
+   * Checks that changed code of a custom state machine still replays the stored log alike. Null for the built-in table
+   * machine, and for a node without a disk.
+   */
   readonly replayGuard: ReplayGuard | null;
   /** The configuration at the start. `settings` has the current values of the keys that reload. */
   readonly config: NodeConfig;
   readonly settings: LiveSettings;
-  /** Undefined without `secretsFile`. */
+  /** The application's secrets from `secretsFile`. Undefined if that key is not set. */
   readonly secrets: NodeSecrets | undefined;
   /** Whether a test controls the clock. Its backoffs are then exact, and a stop does not wait for started actions. */
   readonly hasTestClock: boolean;
@@ -93,17 +96,17 @@ export class NodeAssembly {
   readonly heap = new ProcessHeap();
   readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   readonly functions: NodeFunctions;
-  /** Undefined unless the node allows deploys. */
+  /** Loads the application releases that `kimberlite deploy` has stored. Undefined unless the node allows deploys. */
   readonly releases: NodeReleases | undefined;
   readonly site: Site = new Site(() => this.settings.current.site);
-  /** Undefined for an application's machine, which has no tenants. */
+  /** Tracks resource usage by tenant. Undefined for a custom state machine, which has no tenants. */
   readonly usage: NodeUsage | undefined;
   /** The application's actions and routes. `actions` are the operator's. */
   readonly appActions: NodeActions;
   readonly actionCallers: ActionCallers;
   readonly fleet: Fleet;
   readonly refusals: Refusals;
-  /** The name of the application's machine. Undefined for tables. */
+  /** The name of the application's custom state machine. Undefined for the built-in table machine. */
   readonly machineName: string | undefined;
   readonly wipedPeerCheck: WipedPeerCheck;
   readonly logHistory: LogHistoryFile;
@@ -115,7 +118,7 @@ export class NodeAssembly {
   readonly zones: ZoneKeeper;
   readonly actions: AdminActions;
   readonly security: NodeSecurity;
-  /** Both are undefined without `domains`. */
+  /** The ACME certificate and, below, the public HTTP and HTTPS ports. Both are undefined without `domains`. */
   readonly publicCertificate: CertificateKeeper | undefined;
   readonly publicPorts: PublicPorts | undefined;
   readonly visitors: Visitors;

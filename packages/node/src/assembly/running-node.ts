@@ -84,7 +84,10 @@ export interface RunningNode {
   readonly reload: () => Promise<void>;
   /** Reloads only the module that the `functions` key names. Resolves with null if there is none, and never rejects. */
   readonly reloadFunctions: () => Promise<Reloaded | null>;
-  /** Logs an error of a callback that the functions or the machine have left behind. */
+  /**
+   * Logs an error from a callback, such as a timer, that a function or the state machine scheduled and that ran after
+   * it had returned.
+   */
   readonly reportLate: (fault: LateFault) => void;
   /** Like `reportLate`, for an error whose owner is unknown. */
   readonly reportUncaught: (error: unknown) => void;

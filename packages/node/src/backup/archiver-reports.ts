@@ -22,8 +22,8 @@ export const reportNumbers = [
 type Numbers = Pick<Report, (typeof reportNumbers)[number]>;
 
 /**
- * Whether a newer archiver has taken over this store. It counts only while it still reports, because a bucket that is
- * rolled back repeats its generations.
+ * Whether the reporting archiver has been superseded by one with a higher generation on the same store. The newer one
+ * counts only while it still reports, because generation numbers go back if the bucket is rolled back.
  */
 const isDisplaced = (term: KnownArchive['term'], known: KnownArchive | undefined, nowMs: number): boolean =>
   term !== undefined &&

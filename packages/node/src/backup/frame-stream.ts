@@ -8,9 +8,9 @@ import { frameHead, type Progress, type Refusal } from './protocol.ts';
 const lifetimeMs = 30_000;
 
 /**
- * A response that carries frames at the pace of its reader. The token is checked right before each write, so that it
- * sees nothing that committed after its revocation. The stream then ends without a refusal: the caller may have a
- * renewed token, and its next request gets the reason if not.
+ * A response that carries frames at the pace of its reader. The reader's token is checked before each write, so the
+ * reader gets nothing that committed after a revocation. If the check fails, the stream ends without an error. The
+ * reader then asks again, and either presents a renewed token or learns why it is refused.
  */
 export class FrameStream {
   private readonly response: ServerResponse;

@@ -20,7 +20,7 @@ const providerKeys = [
   'authTenants',
 ] as const;
 
-/** Null if the node cannot sign. */
+/** Returns the fingerprint of the signing key in this file, or null if there is no readable key. */
 async function signingKeyIn(path: string | undefined): Promise<string | null> {
   try {
     return path === undefined ? null : fingerprintOf(createPublicKey(decodeTextFile(await readFile(path))));

@@ -21,7 +21,7 @@ export const paths = {
   tenant: '/backup/tenant',
 } as const;
 
-/** A request for segments has their names as its body, in hex and without separators. */
+/** The most segments that one request may name. Its body holds the names in hex, without separators. */
 export const segmentNamesMax = 2048;
 
 const count = z.number().int().nonnegative();
@@ -33,7 +33,10 @@ export type OpMark = z.infer<typeof opMark>;
 
 export const checkpointName = z.object({ checksum, contentBytes: count });
 
-/** What a replay needs to know about a cluster. `machine` is null for tables. */
+/**
+ * What a replay needs to know about a cluster. `machine` names a custom state machine, and is null for the built-in
+ * one.
+ */
 export const origin = z.object({
   cluster: checksum,
   machine: z.string().nullable(),
@@ -96,7 +99,7 @@ export const profile = z.object({
 });
 export type Profile = z.infer<typeof profile>;
 
-/** The kernel's description of a part of a leaving tenant. */
+/** The header of one chunk of data of a tenant that is moving to another cluster, as the kernel returns it. */
 export const partHead = z.object({
   cursor: z.string(),
   isCurrent: z.boolean(),
@@ -108,14 +111,22 @@ export const partHead = z.object({
 });
 export type PartHead = z.infer<typeof partHead>;
 
-/** A longer location is cut. It only names the archive in messages. */
+/**
+ * An archive's location is truncated to this length. That is harmless, because it only names the archive in messages.
+ */
 export const locationLengthMax = 256;
-/** The id is stored in the archive, so it stays the same when another host takes over. */
+/**
+ * Identifies an archive. The id is stored in the archive itself, so it stays the same when an archiver on another host
+ * takes over.
+ */
 export const archiveName = z.object({ id: z.string().regex(/^[\da-f]{16}$/), location: z.string() });
 export type ArchiveName = z.infer<typeof archiveName>;
 export const archiveList = z.object({ archives: z.array(archiveName) });
 
-/** Ages instead of times, so that the two machines' clocks need not agree. */
+/**
+ * What `kimberlite backup` reports to a node about its progress. It gives ages instead of timestamps, so that the two
+ * machines' clocks need not agree.
+ */
 export interface Report extends Partial<ArchiveName> {
   /**
    * The last op that the archive has stored, sent together with the archive's name. The node holds its log after that
@@ -158,7 +169,10 @@ export interface Report extends Partial<ArchiveName> {
 
 /** A longer `problem` or `damage` is cut. */
 export const problemLengthMax = 512;
-/** `isDisplaced` means that a later generation reports, so the node has ignored this report. */
+/**
+ * The node's answer to a `Report`. `isDisplaced` means that a newer archiver has taken over the store, so the node has
+ * ignored the report.
+ */
 export const reportAnswer = z.object({ isDisplaced: z.boolean().optional() });
 
 /** A stream is a sequence of frames: kind u8 · length u32, little-endian · payload. A note is JSON. */

@@ -11,8 +11,8 @@ const pinMs = 60_000;
 const pinsMax = 2;
 
 /**
- * Returns a function that keeps a checkpoint's segments for a while, because newer checkpoints can come faster than a
- * download.
+ * Returns a function that protects the segments of a checkpoint, given by its root hash, from deletion for `pinMs`.
+ * Newer checkpoints could otherwise replace it before its download ends.
  */
 export function rootPins(onChange: (roots: readonly Checksum[]) => void): (root: Checksum) => void {
   const timers = new Map<Checksum, NodeJS.Timeout>();

@@ -88,7 +88,8 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
   const streamed = async (response: ServerResponse, run: (stream: FrameStream) => Promise<Refusal | null>) => {
     const source = currentSource(host);
     if (!source.ok) return source.error;
-    // The response closed while its token was being checked, so no `close` event would remove it from the set.
+    // Skip a response that closed while its token was being checked. No `close` event would ever remove it from
+    // `responses`.
     if (response.destroyed) return null;
     if (responses.size >= streamsMax) return refuse('Unavailable', `it already sends ${streamsMax} backup streams`);
     responses.add(response);
@@ -158,7 +159,8 @@ const nameLength = 32;
 async function readSegmentNames(request: IncomingMessage): Promise<readonly Checksum[] | null> {
   const lengthMax = segmentNamesMax * nameLength;
   let text = '';
-  // Leaving the loop early would close the connection before the refusal is sent.
+  // Read an oversized body to its end, discarding the excess. Leaving the loop early would close the connection before
+  // the refusal is sent.
   for await (const chunk of request) if (text.length <= lengthMax) text += (chunk as Buffer).toString('latin1');
   if (text.length > lengthMax || text.length % nameLength !== 0 || !/^[\da-f]+$/.test(text)) return null;
   return Array.from(

@@ -58,7 +58,10 @@ export function stableCheckpoint({ replica }: Source): Result<CheckpointRef | nu
   return err(refuse('Unavailable', 'it has no intact checkpoint that a quorum shares'));
 }
 
-/** A time on the cluster's clock at which it had committed no op that this replica has not applied, or 0. */
+/**
+ * Returns a time, in microseconds on the cluster's clock, such that this replica has applied every op that committed
+ * before it. Returns 0 if the replica cannot tell.
+ */
 function completeTo(host: Host<unknown>, { replica }: Source): number {
   const health = host.health();
   const offsetUs = host.status()?.clockOffsetUs ?? null;
@@ -110,7 +113,7 @@ export const whyMissing = ({ replica }: Source, op: number): Refusal =>
     ? refuse('Trimmed', `it has trimmed op ${op}`)
     : refuse('Unavailable', `its copy of op ${op} is missing or damaged`);
 
-/** Piece 0 is the manifest, and the parts follow. */
+/** Reads one piece of a checkpoint. Piece 0 is the manifest, and piece N is part N - 1. */
 export const readPiece = ({ log }: Source, ref: CheckpointRef, piece: number): Promise<Uint8Array | null> =>
   new Promise((resolve) =>
     piece === 0 ? log.readManifest(ref, resolve) : log.readCheckpointPart(ref, piece - 1, resolve),

@@ -50,7 +50,8 @@ export async function streamLog(
       stream.note(progress);
       notedAtMs = performance.now();
     }
-    // Checked last, so that a node that loses its quorum still hands over all that it has applied.
+    // Check that the replica is up to date only after sending, so that a node that has lost its quorum still delivers
+    // every op that it has applied.
     const current = currentSource(host);
     if (!current.ok) return current.error;
     await sleep(hasNews ? busyPollMs : idlePollMs);

@@ -37,8 +37,9 @@ function nextPart(host: Host<unknown>, request: PartsRequest): Result<PartRead, 
 }
 
 /**
- * Sends the parts of a leaving tenant until there is nothing left to read, each as two frames: its head and its bytes.
- * It reads ahead as far as the socket buffers, while the mover stores. Returns why it ended early, or null.
+ * Streams the data of a tenant that is moving to another cluster, until there is nothing left to read. Each part takes
+ * two frames: its header and its bytes. It reads ahead as far as the socket's buffer allows. Returns why it ended
+ * early, or null.
  */
 export async function streamTenant(
   host: Host<unknown>,
@@ -54,7 +55,7 @@ export async function streamTenant(
     await stream.send([Buffer.from(JSON.stringify(head satisfies PartHead)), part]);
     if (head.isCurrent || head.isBuilding) break;
     cursor = head.cursor;
-    // Leaves at least half of the node's time to its clients.
+    // Pause for as long as the read took, which leaves at least half of the node's time to its clients.
     await sleep(tookMs);
   }
   return null;

@@ -59,13 +59,13 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
 } satisfies Partial<Record<ErrorCode, number>>;
 
 /**
- * An unknown outcome has a status of its own, because HTTP clients and proxies repeat a request after 503. A handler's
- * failure or rejection keeps its usual status, because the call has ended.
+ * The HTTP status of an error. An unknown outcome gets 504 and not 503, after which HTTP clients and proxies would
+ * repeat the request. A handler's failure or rejection keeps its usual status, because the call has ended.
  */
 export function statusOf({ code, outcome, retryable, scope }: ErrorReport): number {
   if (outcome === 'unknown' && code !== 'FunctionFailed' && code !== 'FunctionRejected') return 504;
   if (code === 'QuotaExceeded' && scope === 'rate') return 429;
-  // A storage quota is retryable too, but waiting does not free it.
+  // Do not treat an exceeded storage quota as transient. It is marked retryable, but waiting does not free any space.
   const isTransient =
     code === 'QuotaExceeded'
       ? scope === 'batch' || scope === 'heap'
@@ -87,7 +87,8 @@ export function reportOf({
   retryable,
   details,
 }: Omit<CallFailure, 'position' | 'code'> & { readonly code: string }): ErrorReport {
-  // Only a stopping node closes a client that has calls, and another node can serve them.
+  // Report `Closed` as `Unavailable`. The node closes its internal client during a call only when it is stopping, and
+  // another node can then serve the request.
   if (code === 'Closed')
     return { code: 'Unavailable', message: stoppingMessage, outcome, retryable: outcome !== 'unknown' };
   return { ...details, code, message, outcome, retryable };

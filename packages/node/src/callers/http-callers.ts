@@ -32,7 +32,10 @@ export class HttpCallers {
     this.quotas = new SubjectQuotas(options);
   }
 
-  /** Undefined stands for an unrestricted caller. A bad token is refused, and never counts as a visitor. */
+  /**
+   * Authenticates a request. An undefined identity means a caller without restrictions. An invalid token is refused,
+   * and never falls back to anonymous access.
+   */
   identify(token: string | undefined, address: string): Identified | Promise<Identified> {
     const visitor = token === undefined ? this.options.visitors.credentialsOf(address) : undefined;
     if (visitor !== undefined) return ok(visitor);
@@ -65,7 +68,10 @@ export class HttpCallers {
     return revocation.message;
   }
 
-  /** Counts a request until its share ends. It checks the rights of a visitor, but not those of a token. */
+  /**
+   * Admits a request, and counts it against its caller's quota until `end` is called on the result. It checks that an
+   * anonymous caller reaches only public functions, but does not check a token's permissions.
+   */
   admit(credentials: Credentials | undefined, reached: Reached | null): Result<Share, Answer> {
     const caller = credentials?.isVerified === true ? credentials.caller : undefined;
     if (caller?.isVisitor === true && !(reached?.isPublic === true && this.options.visitors.admits(reached.tenantId)))

@@ -28,12 +28,12 @@ export const responseBytesMax = 67_108_864;
 export const smallResponseBytes = 16_384;
 
 /**
- * Bytes set aside for the row of each command before it runs. They hold a plain success, or the reason why it was not
- * run.
+ * Response bytes that are reserved for each command's result before it runs. They fit a plain success, or the reason
+ * why the command was not run.
  */
 export const rowReserveBytes = 320;
 
-/** Commands whose rows fit a small response. */
+/** The most commands whose reserved results fit in `smallResponseBytes`. */
 export const smallCommandsMax = Math.floor(smallResponseBytes / rowReserveBytes);
 
 /** Batches with a possibly large reply that a node has in flight. Bounds how far responses can exceed their budget. */

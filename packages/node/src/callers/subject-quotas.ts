@@ -15,7 +15,10 @@ import { bodyBytesTotalMax, requestsMax } from './http-limits.ts';
 
 export interface SubjectQuotasOptions {
   readonly subjectLimits: () => SubjectLimits;
-  /** The wait that this node's replica imposes on a subject, for its calls over all connections. */
+  /**
+   * How long the replica's own rate limiter would delay this subject's next call. That limiter counts calls over all
+   * connections.
+   */
   readonly callWaitMs: (caller: Caller) => number;
   readonly visitors: Visitors;
   readonly metrics: NodeMetrics;
@@ -25,14 +28,14 @@ export interface SubjectQuotasOptions {
 export interface Share {
   /** Counts bytes of the body. Returns a refusal if they are too many, or null. */
   readonly reserve: (bytes: number) => Answer | null;
-  /** The request turned out to hold this many calls. */
+  /** Charges the subject's rate limit for the number of calls in the request, once its body is parsed. */
   readonly counted: (calls: number) => void;
   readonly end: () => void;
 }
 
 /** The part of a node's running requests and their bodies that a limited subject may take. */
 export const shareMax = 1 / 4;
-/** What all visitors together may take. */
+/** The most running requests and body bytes of all visitors (callers without a token) together. */
 export const visitorsMax = { requests: requestsMax / 2, bytes: bodyBytesTotalMax / 2 } as const;
 export const subjectMax = { requests: shareMax * requestsMax, bytes: shareMax * bodyBytesTotalMax } as const;
 /** The bytes of request bodies that one address may hold once visitors have used `pressureShare` of their capacity. */

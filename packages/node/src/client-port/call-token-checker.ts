@@ -8,7 +8,10 @@ import { foreignCaller, vouchedCaller } from '../fleet/relay.ts';
 
 /** Signatures that one connection has checked at a time. They share Node's thread pool with the log's writes. */
 const signaturesMax = 16;
-/** After this long, a check is taken to wait for the identity provider, and the next ones start. */
+/**
+ * The longest wait for one group of signature checks before the next group starts. A slower check is probably waiting
+ * for the identity provider, and uses no thread.
+ */
 const signaturesMs = 20;
 /**
  * The longest wait for a token's check, during which the connection's other calls wait too. It exceeds the verifier's
@@ -25,7 +28,7 @@ const refuse = (message: string): TokenVerdict => err({ code: 'Unauthenticated',
 const unexpired = (caller: Caller): TokenVerdict =>
   Date.now() < caller.expiresAtMs ? ok(caller) : refuse('the token has expired; get a new one');
 
-/** Verifies the tokens of single calls. */
+/** Verifies tokens that are attached to individual calls, as opposed to a connection's login token. */
 export class CallTokenChecker {
   private readonly authenticator: Pick<Authenticator, 'login'>;
   private readonly fleet: Pick<Fleet, 'mayActFor'>;
@@ -35,7 +38,10 @@ export class CallTokenChecker {
     this.authenticator = authenticator;
   }
 
-  /** Fills in the verdicts. Each promise must settle before the next step. */
+  /**
+   * Verifies each of `tokens` and stores the result in `verdicts`. The caller must await each yielded promise before it
+   * resumes the generator.
+   */
   *check({ tokens, verdicts }: TokenCheck, source: Source): Generator<Promise<unknown>, void> {
     const started: Promise<unknown>[] = [];
     for (const token of tokens) {
@@ -64,7 +70,10 @@ export class CallTokenChecker {
   }
 }
 
-/** One object for each login, so that what is derived from a caller is computed once. */
+/**
+ * Maps a login's caller to its per-call form. Reusing one object lets caches that are keyed by the caller's identity
+ * hit.
+ */
 const callers = new WeakMap<Caller, Caller>();
 
 function verdictOf(login: LoginResult): TokenVerdict {

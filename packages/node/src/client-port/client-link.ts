@@ -152,7 +152,7 @@ export class ClientLink {
     const isBusy = this.silentTicks === 0 && this.sentBytes > this.drainedBytes && this.waitingBytes === 0;
     const drained = this.sentBytes - this.socket.bufferedAmount;
     this.controlFrames = 0;
-    // A connection that is not being read cannot show a sign of life.
+    // Do not count silence while the node itself has paused reading, because it could not see the client's traffic.
     if (this.isBehind) this.silentTicks = 0;
     if (drained > this.drainedBytes) {
       this.drainedBytes = drained;

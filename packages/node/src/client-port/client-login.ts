@@ -15,7 +15,7 @@ export interface ClientLoginOptions {
   readonly socket: Socket;
   readonly source: Source;
   readonly visitors: Visitors;
-  /** `frames` arrived up to now, the hello first. */
+  /** Called when the login succeeds, with the frames that were held back meanwhile, starting with the hello. */
   readonly accepted: (login: Login, frames: readonly Uint8Array[]) => void;
   readonly refused: (code: ConnectionErrorCode, message: string) => void;
 }

@@ -104,8 +104,9 @@ export interface ClientNetworkOptions {
 }
 
 /**
- * A queue above this size is large. The total is recomputed only after this many bytes were added to large queues:
- * summing 1,000 queues for each of 1,000 notifications would take a third of a second.
+ * A connection's output queue counts as large above this size. The total of all queues is recomputed only after this
+ * many bytes were added to large ones: summing 1,000 queues for each of 1,000 notifications would take a third of a
+ * second.
  */
 const largeQueueBytes = 262_144;
 
@@ -124,9 +125,15 @@ export class ClientNetwork implements Clients {
   /** The client sockets that this node forwards to another replica. */
   private readonly tunnels = new Set<Duplex>();
   private readonly actions = new Set<WebSocket>();
-  /** All clients reconnect at once after a failover. Pacing them lets heartbeats and peer messages through. */
+  /**
+   * Spreads WebSocket upgrades over event-loop iterations. All clients reconnect at once after a failover, which must
+   * not delay heartbeats and peer messages.
+   */
   private readonly pendingUpgrades = new WorkSlices((callback) => setImmediate(callback), upgradesPerIteration);
-  /** By the reason in `client_refusals_total`, so that a flood of one hides no other. */
+  /**
+   * A log throttle for each reason of refusal, so that a flood with one reason does not suppress the log lines of
+   * another.
+   */
   private readonly throttles = new Map<string, LogThrottle>();
   private readonly callTokens: CallTokenChecker;
   private lastId = 0;
@@ -291,7 +298,10 @@ export class ClientNetwork implements Clients {
     });
   }
 
-  /** The SDK retries a full node silently until a call times out, so a notice reports the reason to the application. */
+  /**
+   * The frames to send before closing a connection with an error. `too-many` also gets a notice, which reaches the
+   * application: the SDK would otherwise retry silently until a call times out.
+   */
   private lastFrames(code: ConnectionErrorCode, message: string, isForActions: boolean): Uint8Array[] {
     const { codec } = this.options;
     const error = codec.encodeServerFrame([{ type: 'error', code, message }]);
@@ -319,9 +329,9 @@ export class ClientNetwork implements Clients {
     const primary = this.options.primary() ?? null;
     const served = this.served.size + (forwardTo === undefined ? 1 : 0);
     const forwarded = this.tunnels.size + (forwardTo === undefined ? 0 : 1);
-    // Each client of a backup may go on to need a tunnel to the primary, which it opens before it closes its first
-    // connection. Descriptors are reserved for those tunnels alone. Otherwise a full backup would hold clients that
-    // cannot write.
+    // On a backup, reserve descriptors for each served client to open a tunnel to the primary, which it does before it
+    // closes its first connection. Only such tunnels may use the reserve. Otherwise a full backup would hold clients
+    // that cannot write.
     const reserve = primary === replica || primary === forwardTo ? 0 : served + 2;
     // Where tokens are required, forwarded connections do not count towards `connectionsMax` here. Only their target
     // knows whether they have logged in, so it limits them.
@@ -482,8 +492,8 @@ export class ClientNetwork implements Clients {
   private schedule(link: ClientLink, frame: Uint8Array): void {
     const account = inputAccountOf(link.login?.credentials?.caller, link, isLocal(link.raw));
     link.waits(frame);
-    // Cap the size that is declared for the first step. That step decodes the frame, and the number of messages bounds
-    // its cost.
+    // Cap the cost that is declared to the scheduler for decoding the frame. The limit on messages per frame bounds
+    // that cost, however large the frame is.
     this.options.inputs.add(account, this.handle(link, frame), Math.min(frame.length, largeStepBytes));
     link.holdIfBehind();
   }
@@ -555,7 +565,7 @@ export class ClientNetwork implements Clients {
       if (worst === undefined || link.waitingBytes > worst.waitingBytes) worst = link;
     }
     if (total <= this.options.queueBytesTotalMax) return;
-    // Visitors give up their queues first, the largest ones before the others.
+    // Disconnect anonymous clients first, starting with the largest output queue.
     const visitors = [...this.links.values()].filter((link) => link.isVisitor && link.waitingBytes > 0);
     for (const link of visitors.sort((a, b) => b.waitingBytes - a.waitingBytes)) {
       total -= link.waitingBytes;

@@ -7,9 +7,12 @@ import * as type from './value-types.ts';
 
 const mebibyte = 1_048_576;
 const gibibyte = 1024 * mebibyte;
-/** A few pages. It is far too little for production, but lets a test run on data that is not cached. */
+/** The smallest allowed cache. It is far too little for production, but lets a test run on data that is not cached. */
 const cacheBytesMin = 65_536;
-/** Node itself and a small module take about half of this. */
+/**
+ * The smallest allowed memory limit for the process that runs actions. Node.js and a small module take about half of
+ * it.
+ */
 const actionMemoryBytesMin = 192 * mebibyte;
 const yearSeconds = 31_536_000;
 const queueBytes = type.integer('bytes', frameBytesMax, gibibyte);
@@ -398,7 +401,8 @@ const definitions = {
     reloads: true,
     report: asIs,
   }),
-  // Null uses the data directory's value. Below the minimum, the state would be written more often than the log.
+  // Null means the value that the data directory was formatted with. The minimum keeps checkpoint writes from
+  // outweighing log writes.
   checkpointInterval: nullable(type.integer('ops', 16, 1_048_576), {
     help: 'ops between checkpoints; fixed by `format`, and the same on all nodes (default 16384)',
     defaultText: '16,384',
@@ -442,7 +446,8 @@ const definitions = {
     reloads: true,
     report: asIs,
   }),
-  // It may exceed this release's versions, so that the file stays valid after a rollback.
+  // Accept versions that this release does not know, so that the configuration stays valid after a rollback to this
+  // release.
   protocolVersionMax: optional(type.integer('versions', 1, 65_535), {
     help: 'newest protocol version that may come into force; one node with this key holds the whole cluster',
     details: 'see [Holding the version](../operations/membership.md#holding-the-version)',

@@ -28,7 +28,10 @@ const subjectLimitsOf = (config: NodeConfig): SubjectLimits => ({
   },
 });
 
-/** The configuration in use. A reload replaces the keys that can change while the node runs, and names the others. */
+/**
+ * The configuration in use. A reload replaces the keys that can change while the node runs, and reports the changed
+ * keys that need a restart.
+ */
 export class LiveSettings {
   current: NodeConfig;
   subjectLimits: SubjectLimits;
@@ -48,7 +51,10 @@ export class LiveSettings {
     this.listeners.push(listener);
   }
 
-  /** Takes nothing from a configuration that is invalid or belongs to another node. */
+  /**
+   * Rereads the configuration and applies the reloadable keys. Changes nothing if the new configuration is invalid or
+   * belongs to another node.
+   */
   reload(logger: Logger): void {
     const loaded = this.reread?.();
     if (loaded === undefined) return;

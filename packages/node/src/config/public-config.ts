@@ -9,6 +9,6 @@ export const publicAddresses = ({ https, http }: NodeConfig): { readonly https: 
   http: http ?? { host: '::', port: 80 },
 });
 
-/** In the order of `domains`. */
+/** The HTTPS origin of each name in `domains`, in the same order. */
 export const publicOrigins = (config: NodeConfig): readonly string[] =>
   (config.domains ?? []).map((name) => new URL(`https://${name}:${publicAddresses(config).https.port}`).origin);

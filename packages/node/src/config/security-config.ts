@@ -28,7 +28,8 @@ const neededBy: readonly (readonly [Key, readonly Key[]])[] = [
   ['authKeys', ['authSigningKey']],
   ['authIssuer', ['authJwksUrl']],
   ['authAudience', ['authJwksUrl']],
-  // No part of a grant has a default: a provider's own role "admin" or a missing tenant must grant nothing.
+  // Require the role claim, the role mapping and the tenant claim together. None has a default, because a provider's
+  // own role "admin" or a missing tenant must grant nothing.
   ['authRoleClaim', ['authRoles', 'authTenantClaim']],
   ['authRoles', ['authRoleClaim']],
   ['authTenantClaim', ['authRoleClaim', 'authTenants']],

@@ -250,14 +250,20 @@ export const tenantRule = parsedText<TenantRule>((rule, refuse) => {
   );
 });
 
-/** The value is never quoted: a private key may have been pasted in place of its path. */
+/**
+ * The path of a PEM file. Errors never quote the value, because a private key may have been pasted in place of its
+ * path.
+ */
 export const pemFile = parsedPath((value, refuse) =>
   /^$|^~\/|-----BEGIN|[\0\n]/.test(value)
     ? refuse('is not a path', 'Give the path of a PEM file, without a leading ~.')
     : resolve(value),
 );
 
-/** The value is never quoted: the secret URL may have been pasted in place of its file. */
+/**
+ * The path of a file that holds a secret URL. Errors never quote the value, because the URL may have been pasted in
+ * place of the path.
+ */
 export const urlFile = parsedPath((value, refuse) =>
   /^$|^~\/|https?:|[\0\n]/i.test(value)
     ? refuse('is not a path', 'Put the URL into a private file, and give its path without a leading ~.')

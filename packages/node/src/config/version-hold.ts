@@ -1,7 +1,10 @@
 import { protocolVersion } from '@kimberlite/base';
 import type { StatusWarning } from '@kimberlite/wire';
 
-/** Says what `protocolVersionMax` holds back, or that it came too late. */
+/**
+ * Warns if `protocolVersionMax` keeps the cluster from using a newer protocol version, or if a version above that limit
+ * is already in force.
+ */
 export function versionHoldWarnings(max: number | undefined, inForce: number): readonly StatusWarning[] {
   if (max === undefined || max >= protocolVersion) return [];
   if (inForce > max) {

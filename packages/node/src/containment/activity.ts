@@ -5,7 +5,7 @@
 export const words = {
   /** One of {@link kinds}. */
   kind: 0,
-  /** The id of the owner whose code is running, or 0. */
+  /** The id of the `Owner` (an application function or module) whose code is running, or 0. */
   owner: 1,
   /** Changes whenever the main thread makes progress in the application's code. */
   serial: 2,
@@ -21,23 +21,29 @@ export const words = {
   termination: 7,
   /** 1 while the watchdog's thread runs, and so enforces {@link entryDeadlineMs}. */
   isTiming: 8,
-  /** The positive id of the running entry into a handler, or one of {@link entryStates}. */
+  /** The positive id of the timed handler invocation that is running, or one of {@link entryStates}. */
   entry: 9,
 } as const;
 
 /**
- * The node's own code, a call that the node has made into the application, or a callback that the application has left
- * behind.
+ * What the main thread is running: the node's own code, a call from the node into the application, or a late callback.
+ * That is application code, such as a timer, that runs after the call has returned.
  */
 export const kinds = { node: 0, call: 1, late: 2 } as const;
 
-/** How the main thread has the watchdog terminate it. */
+/**
+ * The stages of a termination that the main thread requests for its running callback: it sets `asked`, and the watchdog
+ * then sets `sending`.
+ */
 export const steps = { none: 0, asked: 1, sending: 2 } as const;
 
-/** The watchdog claims an overdue entry, and then sends its termination. */
+/**
+ * The values of `words.entry` other than an id. When a handler is overdue, the watchdog sets `claimed`, sends the
+ * termination, and then sets `sent`.
+ */
 export const entryStates = { none: 0, claimed: -1, sent: -2 } as const;
 
-/** When the running entry is overdue, by `process.hrtime`. It is written before the entry's id. */
+/** The deadline of the running handler, by `process.hrtime`. The main thread writes it before `words.entry`. */
 export const entryDeadlineMs: Float64Array = new Float64Array(new SharedArrayBuffer(8));
 
 export const activity: Int32Array = new Int32Array(new SharedArrayBuffer(4 * Object.keys(words).length));

@@ -3,7 +3,10 @@ import { currentTask } from './application-code.ts';
 // V8 cannot interrupt a built-in function, and ends the process if one needs too large an array. These traps turn the
 // usual ways to ask for such an array into errors.
 
-/** V8 stores a longer new array as a dictionary, which takes many seconds and gigabytes to fill. */
+/**
+ * The longest array that application code may create through the trapped methods. V8 stores a longer new array as a
+ * dictionary, which takes many seconds and gigabytes to fill.
+ */
 export const elementsMax = 2 ** 25;
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
@@ -14,8 +17,8 @@ const lengthOf = (value: unknown): number => {
 };
 
 /**
- * Whether the running code has limits on its allocations. A machine's commands have none, because they must have the
- * same outcome in every process and release.
+ * Whether the running code has limits on its allocations. The commands of a custom state machine have none, because
+ * they must have the same outcome in every process and release.
  */
 function isLimited(): boolean {
   const owner = currentTask()?.owner;
@@ -26,7 +29,10 @@ function refuse(what: string): never {
   throw new RangeError(`${what} could exhaust the node's memory; use an array of at most ${elementsMax} elements`);
 }
 
-/** Call it before loading the application's module. */
+/**
+ * Patches built-in methods such as `Array.from` to throw instead of building a huge array. Call it before loading the
+ * application's module.
+ */
 export function installAllocationTraps(): void {
   const { fill, keys } = Array.prototype as unknown as Record<'fill' | 'keys', Method>;
   const from = Array.from as Method;

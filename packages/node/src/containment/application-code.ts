@@ -7,7 +7,10 @@ import type { Lifetime } from './lifetime.ts';
 
 let lastId = 0;
 
-/** A function, a machine's query, or the rest of a module. */
+/**
+ * The part of the application to which running code is attributed: one function, one query of a custom state machine,
+ * or the rest of a module.
+ */
 export class Owner {
   readonly id: number = ++lastId;
   readonly module: 'the functions module' | 'the machine';
@@ -15,11 +18,11 @@ export class Owner {
   readonly name: string | undefined;
   /** The stack frame that defined it. */
   readonly site: string | undefined;
-  /** The task of everything that it runs outside timers. */
+  /** The task to which this owner's code belongs, except for timer callbacks, which get their own tasks. */
   readonly task: Task;
   /** Set while the module loads. Receives the error if the load has to be terminated. */
   failLoad: ((error: Error) => void) | null = null;
-  /** When one of its late callbacks was last terminated. */
+  /** When the watchdog last terminated one of this owner's asynchronous callbacks. */
   terminatedAtMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(module: Owner['module'], name?: string, site?: string, lifetime?: Lifetime) {
@@ -35,7 +38,10 @@ export interface Task {
   readonly owner: Owner;
   readonly isTimer: boolean;
   terminations: number;
-  /** Stops what the task starts. Only a module of functions has one. */
+  /**
+   * Tracks the timers and sockets that the task opens, to close them when its module is replaced. Set only for a
+   * functions module.
+   */
   readonly lifetime: Lifetime | undefined;
 }
 
@@ -53,7 +59,9 @@ let entered: Task | null | undefined;
 export const currentTask = (): Task | undefined =>
   entered === undefined ? (executionAsyncResource() as Resource)[taskKey] : (entered ?? undefined);
 
-/** Whether the stack holds a call of {@link runAs}, and so the node's code. */
+/**
+ * Whether the running code was called through {@link runAs}, which means that the node's own frames are on the stack.
+ */
 export const isInsideCall = (): boolean => entered !== undefined;
 
 /** Runs synchronous code as part of a task, or with null as the node's own. */
@@ -67,7 +75,10 @@ export function runAs<T>(task: Task | null, run: () => T): T {
   }
 }
 
-/** Gives what a release starts in `run` another lifetime than its own, or none. */
+/**
+ * Calls `run`, and assigns the timers and sockets that it opens to `lifetime` instead of the current module's. With
+ * undefined, replacing a module never closes them.
+ */
 export function runWithin<T>(lifetime: Lifetime | undefined, run: () => T): T {
   const task = currentTask();
   return task?.lifetime === undefined ? run() : runAs({ ...task, lifetime }, run);

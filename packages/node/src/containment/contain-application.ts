@@ -11,7 +11,10 @@ import { watchdog } from './watchdog.ts';
 
 /** An error of the application's code outside any call. The node carries on after it. */
 export interface LateFault {
-  /** Undefined if only the stack shows that it is the application's. */
+  /**
+   * The function or module that caused the error. Undefined if only the stack trace shows that the error is the
+   * application's.
+   */
   readonly owner: Owner | undefined;
   readonly message: string;
   readonly stack: string | undefined;
@@ -36,8 +39,8 @@ export const isContained = (): boolean => isInstalled;
 const waitingForTermination: (() => void)[] = [];
 
 /**
- * Resolves after the next termination, which may have discarded the microtasks of whatever had just called the
- * application.
+ * Resolves after the watchdog next terminates an application callback. A termination discards all pending microtasks,
+ * so code that awaits the application can use this to avoid hanging.
  */
 export const nextTermination = (): Promise<void> => new Promise((resolve) => waitingForTermination.push(resolve));
 

@@ -53,7 +53,10 @@ export function installExitTraps(): void {
   syncBuiltinESMExports();
 }
 
-/** In a process that the node does not own, the traps exist only during `run`. */
+/**
+ * Calls `run` with `process.exit` and similar methods trapped. Unless `installExitTraps` has trapped them for good, the
+ * originals are restored afterwards.
+ */
 export function withoutExits<T>(run: () => T): T {
   if (isInstalled) return run();
   const originals: [string, unknown][] = [];

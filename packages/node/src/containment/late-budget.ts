@@ -6,7 +6,7 @@
 
 /** Late callbacks together may use this share of the node's time. */
 const timeShare = 0.25;
-/** They may exceed the share by this much, which bounds a burst of timers. */
+/** How far the callbacks' time may exceed `timeShare` before further ones must wait. It bounds a burst of timers. */
 const debtMsMax = 25;
 /** The highest debt, so that one long callback that could not be interrupted does not hold the others back for long. */
 const chargeMsMax = 1_000;
@@ -31,7 +31,8 @@ export class LateBudget {
   }
 
   /**
-   * Calls `start` when its turn has come. It must run the callback in the next tick. Call it as the node.
+   * Queues `start` until the budget allows another callback. `start` must run that callback in the next tick. Call
+   * this inside `runAs(null, …)`, so that its timer is not attributed to the application.
    * @returns False if too many are waiting.
    */
   postpone(start: () => void): boolean {

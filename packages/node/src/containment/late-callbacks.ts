@@ -5,12 +5,13 @@ import type { LateBudget } from './late-budget.ts';
 import { threadCpuMs } from './thread-time.ts';
 import { sampleMs, type Watchdog } from './watchdog.ts';
 
-// A late callback has no code of the node beneath it on the stack, so it can be terminated without harm to the replica.
+// A late callback is application code, such as a timer, that runs after the node's call into the application has
+// returned. It has no frames of the node beneath it on the stack, so it can be terminated without harm to the replica.
 // The limits count this thread's CPU time, so that a paused or starved process terminates no harmless callback.
 
 /**
- * One task's callbacks count as endless if they run for this long in one iteration of the event loop. A file's top
- * level has as long.
+ * One task's callbacks count as endless if they run for this long in one iteration of the event loop. The same limit
+ * applies to a file's top-level code.
  */
 export const endlessMsDefault = 5_000;
 /**
@@ -20,14 +21,17 @@ export const endlessMsDefault = 5_000;
 const suspectMsMax = 100;
 /** A callback fills the memory if it grows the process by this much, or takes half of the free heap. */
 const growthBytesMax = 256 * 1_048_576;
-/** For this long after a termination, the owner has an even shorter limit. */
+/** For `lastsMs` after one of a function's callbacks was terminated, its other callbacks may run for only `limitMs`. */
 const probation = { lastsMs: 60_000, limitMs: 30 } as const;
 /** The limit while a module or package loads. A package whose load was terminated stays broken until a restart. */
 export const loadingMsMax = 15_000;
-/** A termination waits for this many interrupts to find a safe place. */
+/** The most times that a termination is postponed because the interrupt landed in an `unsafeFrame`. */
 const retriesMax = 100;
 
-/** Frames that are changing the lists of timers and hooks, which the node shares. */
+/**
+ * Matches stack frames in which terminating is unsafe, because they are changing Node.js's lists of timers and hooks,
+ * which the replica uses too.
+ */
 const unsafeFrame = /^.*\n.*node:(timers|internal\/(timers|priority_queue|linkedlist))|emitInitNative|emitHook/;
 /** Frames that load a package or a part of Node, such as `fetch`. */
 const loadingFrame = /node:internal\/(bootstrap\/realm|modules\/)/;
@@ -43,7 +47,8 @@ const terminations = new WeakSet<object>();
 export const isTermination = (error: unknown): boolean => terminations.has(error as object);
 
 /**
- * What one task has used in this iteration of the event loop. Many short timers are no fault; the budget delays them.
+ * What one task has used in this iteration of the event loop. Each timer is a separate task, so many short timers are
+ * not terminated; `LateBudget` delays them instead.
  */
 interface Usage {
   runningMs: number;
@@ -144,7 +149,8 @@ export class LateCallbacks {
     terminations.add(error);
     task.terminations += 1;
     task.owner.terminatedAtMs = performance.now();
-    // V8 discards the pending microtasks, so the load's promise has to be rejected later.
+    // If a module was loading, reject its load from a later event-loop iteration, because the termination discards all
+    // pending microtasks.
     const { failLoad } = task.owner;
     if (failLoad !== null) runAs(null, () => setImmediate(failLoad, error));
     // As after an uncaught error, this emits `uncaughtException` and resets Node's stack of async ids. Node aborts
@@ -175,7 +181,10 @@ export function limitOf({ terminatedAtMs }: Owner, firstMs: number): number {
   return performance.now() - terminatedAtMs < probation.lastsMs ? probation.limitMs : suspectMsMax;
 }
 
-/** What to charge for the time since the last interrupt. A long gap is a garbage collection, or a system call. */
+/**
+ * Returns the CPU time to charge a callback since the last interrupt. It is capped at three sampling intervals, because
+ * a longer gap is a garbage collection or a system call. A blocking call is charged at least one interval.
+ */
 function takeElapsedMs(usage: Usage, frames: string): number {
   const cpuMs = threadCpuMs();
   const usedMs = Math.min(cpuMs - usage.cpuMs, 3 * sampleMs);

@@ -24,8 +24,8 @@ export interface LateResourceOptions {
 const runInTick = (task: Task, run: () => void): void => runAs(task, () => process.nextTick(run));
 
 /**
- * What to do in the next tick for all the timers that were postponed or dropped in this one. A flood of them must stay
- * cheap.
+ * What to do in the next tick for all the timers that were postponed or dropped in this one. The work is batched so
+ * that a flood of timers stays cheap.
  */
 let afterTimers: { readonly restores: (() => void)[]; readonly dropped: Map<Owner, number> } | null = null;
 

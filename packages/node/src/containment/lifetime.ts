@@ -1,24 +1,34 @@
 /** Something that an application's code has started, such as a timer or a socket. */
 export interface Started {
-  /** May be true for a while after it has ended. */
+  /** Whether the resource is still open. It may stay true for a while after the resource has ended. */
   readonly isActive: () => boolean;
   readonly stop: () => void;
 }
 
-/** Ended entries are removed whenever their count has doubled, from this size on. */
+/** Inactive resources are swept out whenever the number of tracked resources has doubled, but not below this number. */
 const sweepSizeMin = 64;
 
-/** What one load of a module has started in the node's process, so that the node can stop it. */
+/**
+ * Tracks the timers, sockets and other resources that one load of an application module has opened, so that the node
+ * can close them when the module is replaced or refused.
+ */
 export class Lifetime {
   /**
-   * Set for a module that is loaded from files. Its packages load only once, and may share a timer or connection
-   * between loads, so it owns only what its own files start directly.
+   * True if the module is loaded from local files and not from a deployed release. Its npm packages then load only
+   * once, and may share a timer or connection between loads. So this lifetime tracks only what the module's own files
+   * open directly.
    */
   readonly isOfFiles: boolean;
-  /** Whether it stops once another release replaces it. Otherwise it is abandoned, and runs until the process ends. */
+  /**
+   * Whether the tracked resources are closed when another release replaces this one. If false, they run until the
+   * process ends.
+   */
   stopsWhenReplaced = false;
   wasInForce = false;
-  /** Set when a refused release stops, if it may have ended work of the release in force to start its own. */
+  /**
+   * Set when a refused release is stopped, if loading it may have cancelled background work of the active release, for
+   * example by replacing its timer.
+   */
   hasDisplacedWork = false;
   private state: 'running' | 'stopped' | 'abandoned' = 'running';
   private readonly started = new Map<object, Started>();
@@ -37,17 +47,20 @@ export class Lifetime {
     return this.state === 'abandoned';
   }
 
-  /** Whether its end stops what it has started. */
+  /** Whether `end` will close the tracked resources instead of leaving them running. */
   get isStoppable(): boolean {
     return !this.wasInForce || this.stopsWhenReplaced;
   }
 
-  /** Whether stopping it now would cancel anything. */
+  /** Whether any tracked resource is still active. */
   get isBusy(): boolean {
     return [...this.started.values()].some((each) => each.isActive());
   }
 
-  /** Replaces an entry with the same key. After the stop, it stops the entry at once. */
+  /**
+   * Tracks a resource, replacing any with the same key. If this lifetime has already stopped, the resource is stopped
+   * at once.
+   */
   add(key: object, started: Started): void {
     if (this.isStopped) return started.stop();
     if (this.isAbandoned) return;
@@ -58,7 +71,7 @@ export class Lifetime {
     this.started.set(key, started);
   }
 
-  /** The listener learns whether anything had to be cancelled. */
+  /** Calls `listener` when this lifetime ends, with true if any active resource had to be stopped. */
   onEnd(listener: (wasCutShort: boolean) => void): void {
     if (this.state === 'running') this.endListeners.push(listener);
     else listener(false);
@@ -69,13 +82,16 @@ export class Lifetime {
     this.stopsWhenReplaced = stopsWhenReplaced;
   }
 
-  /** Makes it stop, or be abandoned, together with a lifetime that is in force. */
+  /**
+   * Ties this lifetime to that of the active module, `inForce`: both end at the same time, and both either close their
+   * resources or leave them running.
+   */
   endWith(inForce: Lifetime): void {
     this.putInForce(inForce.stopsWhenReplaced);
     inForce.onEnd(() => this.end());
   }
 
-  /** Call it when the release is refused or replaced. */
+  /** Ends this lifetime, and stops its resources if `isStoppable`. Call it when the release is refused or replaced. */
   end(): void {
     if (this.state !== 'running') return;
     this.state = this.isStoppable ? 'stopped' : 'abandoned';

@@ -3,12 +3,13 @@ import type { LookupFunction, Socket } from 'node:net';
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 
 /**
- * What the watchdog reports to the peers, as one line of JSON. A function is named by its line in the file of crashes.
+ * What the watchdog reports to the peers, as one line of JSON, so that they avoid a function that crashes nodes. A
+ * function is identified by its module's hash and its name, as in the file `crashed-functions`.
  */
 export interface CrashNotice {
-  /** The function whose run may come to endanger the sender, or null once that run has ended. */
+  /** The function that is running and might crash the sender, or null once that run has ended. */
   readonly running?: string | null | undefined;
-  /** Whether that function counts as the cause if the sender ends now. */
+  /** Whether peers should take the `running` function for the cause if the sender dies now. */
   readonly isBlamed?: boolean | undefined;
   /** The functions in which earlier processes of the sender have died. */
   readonly died?: readonly string[] | undefined;
@@ -35,14 +36,18 @@ export interface NoticeLinks {
   /** Replaces the connection to a peer, or with null closes it. */
   readonly dial: (peer: number, target: NoticeTarget | null) => void;
   readonly send: (notice: CrashNotice) => void;
-  /** Unlike `send`, it does not repeat the notice on later connections. */
+  /**
+   * Sends a pause notice to the peers that are connected now. Unlike `send`, it does not repeat the notice on later
+   * connections.
+   */
   readonly broadcast: (notice: { readonly pauseMs: number }) => void;
   readonly relay: (relayed: RelayedNotice) => void;
 }
 
 /**
- * The watchdog's connections to the peers. They are opened ahead, because a process can die faster than a handshake
- * ends. Like `watchdogThread`, this runs from its source text.
+ * Creates the watchdog's connections to the peers. They are opened in advance, because a crashing process has no time
+ * for a handshake. This function's source text runs in a worker thread, so it must not refer to anything outside
+ * itself.
  */
 export function noticeLinks(
   hasName: (names: string | undefined, name: string) => boolean,

@@ -10,9 +10,10 @@ import type { CrashNotice } from './notice-thread.ts';
 const peerCrashFile = 'crashed-peers';
 
 /**
- * How long calls to a function wait while a peer is in a dangerous run of it. The wait needs a limit, because a peer
- * that hangs or loses power closes no connection. After it, an unblamed run counts as merely blocked, and its function
- * may run again. The function of a blamed run is refused until a reload, and `status` shows that.
+ * How long calls to a function wait while a peer reports that its own run of that function might crash it. The wait
+ * needs a limit, because a peer that hangs or loses power closes no connection. After the limit, the function may run
+ * again, unless the peer had blamed it (`CrashNotice.isBlamed`). A blamed function is refused until a reload, and
+ * `status` shows that.
  */
 const holdMsMax = { unblamed: 3_000, blamed: 30_000 } as const;
 
@@ -61,7 +62,10 @@ export class PeerCrashes {
     return this.deaths.find((death) => death.line === line)?.peer;
   }
 
-  /** A peer's own list of deaths replaces what was presumed, so a peer that was only cut off clears its function. */
+  /**
+   * Applies a peer's notice. Its `died` list replaces this node's record of that peer's crashes. So if the peer was
+   * only disconnected, the function that was presumed to have crashed it is allowed again.
+   */
   received(peer: number, { running, isBlamed = false, died }: CrashNotice): void {
     if (running !== undefined) this.endRun(peer);
     if (typeof running === 'string') this.beginRun(peer, running, isBlamed);
@@ -70,7 +74,10 @@ export class PeerCrashes {
     this.changed();
   }
 
-  /** The connection from a peer's watchdog has ended. After an ordinary crash, no run is blamed. */
+  /**
+   * Handles the loss of the connection from a peer's watchdog. If the peer had blamed a running function, that function
+   * is recorded as having crashed it.
+   */
   lost(peer: number): void {
     const run = this.runs.get(peer);
     this.endRun(peer);

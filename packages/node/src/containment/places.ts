@@ -10,7 +10,7 @@ export function placeOf(frame: string): string | null {
   return /^\s*at (?:(?!\/|[A-Z]:\\|file:).*? \(|async )?(.+:\d+):\d+\)?$/.exec(frame)?.[1] ?? null;
 }
 
-/** The places of a stack outside Node itself, innermost first. */
+/** The `file:line` of each stack frame outside Node.js itself, innermost first. */
 export const placesOf = (stack: unknown): readonly string[] =>
   (typeof stack === 'string' ? stack.split('\n') : [])
     .flatMap((frame) => placeOf(frame) ?? [])
@@ -20,7 +20,7 @@ export const isApplicationFile = (file: string): boolean => files.has(file);
 
 export const isApplicationPlace = (place: string): boolean => files.has(place.slice(0, place.lastIndexOf(':')));
 
-/** The places of a stack that lie in the application's own files, innermost first. */
+/** The `file:line` of each stack frame in the application's own files, innermost first. */
 export const applicationPlaces = (stack: unknown): readonly string[] => placesOf(stack).filter(isApplicationPlace);
 
 /** Describes anything that was thrown, even if its getters throw too. */

@@ -3,15 +3,21 @@ import { currentTask, type Owner, runAs, type Task } from './application-code.ts
 import { applicationSandbox } from './application-sandbox.ts';
 import { isTermination, limitOf } from './late-callbacks.ts';
 
-// Node calls the listeners of `process` from the node's own callbacks. So each one that the application adds runs in a
-// sandbox, and the application can remove only its own.
+// Isolates the application's listeners on `process`. They run in the same `emit` calls as Kimberlite's own, so each
+// runs in a sandbox. The application also cannot remove Kimberlite's listeners.
 
 type Listener = (...args: unknown[]) => unknown;
-/** As in Node's `once`, `listener` lets `listeners` show the original. */
+/**
+ * A sandboxed listener. Its `listener` property holds the original, which `process.listeners()` then returns, as it
+ * does for `once`.
+ */
 type Wrapper = Listener & { readonly listener: Listener };
 type Report = (owner: Owner, error: unknown) => void;
 
-/** A logger may flush its files when the node stops or exits, but must not delay that for long. */
+/**
+ * How long an application's listener may run when the node stops or exits. That lets a logger flush its files without
+ * delaying the exit for long.
+ */
 const exitMsMax = 1_000;
 /** The events on which a node stops. */
 const stopEvents: readonly unknown[] = ['SIGINT', 'SIGTERM', 'disconnect'];

@@ -20,7 +20,10 @@ const namesBytesMax = 1000;
 
 const lineOf = (hash: string, { name }: Owner): string => `${hash} ${JSON.stringify(name)}`;
 
-/** The functions, or queries of a machine, in which a peer or an earlier process of this node has died. */
+/**
+ * Tracks the functions (or queries of a custom state machine) that have crashed a peer or an earlier process of this
+ * node. The node refuses to run them until a reload.
+ */
 export class Refusals {
   readonly peers: PeerCrashes;
   /** Null for a node in memory. */
@@ -44,7 +47,10 @@ export class Refusals {
     });
   }
 
-  /** Call it with the module that the node starts with. A module with another hash starts without refusals. */
+  /**
+   * Loads the crash records of the module that the node starts with. Records of a module with another hash are
+   * discarded.
+   */
   start(hash: string, owners: readonly Owner[]): void {
     const found = readLines(this.path);
     this.died = owners.map((owner) => lineOf(hash, owner)).filter((line) => found.includes(line));
@@ -64,7 +70,7 @@ export class Refusals {
     }
   }
 
-  /** Accepts every function again. So do the peers, for those in which this node has died. */
+  /** Allows every function again, and tells the peers to forget which functions have crashed this node. */
   clear(): void {
     this.died = [];
     this.removeFile();
@@ -72,20 +78,23 @@ export class Refusals {
     this.publish();
   }
 
-  /** Makes the watchdog name these owners from now on. */
+  /** Registers the functions that the watchdog may report as the cause of a crash. */
   watch(hash: string, owners: readonly Owner[]): void {
     this.lines = new Map(owners.map((owner) => [owner, lineOf(hash, owner)]));
     this.publish();
   }
 
-  /** Why the owner must not run, or null. */
+  /** Returns why this function is refused, or null if it is not. */
   reason(owner: Owner): string | null {
     const peer = this.refused.get(owner);
     if (peer === undefined) return null;
     return `it has crashed ${peer === null ? 'this node, which' : `replica ${peer}, so this node`} refuses it until a reload`;
   }
 
-  /** Whether the owner must wait until a peer has survived its run of it, or has died. */
+  /**
+   * Whether calls to this function must wait, because a peer is running it and might crash. The wait ends once the
+   * outcome is known.
+   */
   isHeld(owner: Owner): boolean {
     return this.held.size > 0 && this.held.has(owner);
   }

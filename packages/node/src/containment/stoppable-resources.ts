@@ -83,8 +83,9 @@ function holderOf(handle: object): Holder {
 }
 
 /**
- * Runs code in the next tick, as the application's. A new handle gets its owner only after the async hook, and closing
- * it may run the application's listeners.
+ * Runs `run` in the next tick, attributed to the application's task. The delay is needed because a new handle is
+ * attached to its socket or server only after the async hook. The attribution is needed because closing it may run the
+ * application's listeners.
  */
 const soon = (task: Task, run: () => void): void => runAs(task, () => process.nextTick(run));
 
@@ -94,7 +95,7 @@ function trackHandle(type: string, handle: object, task: Task, lifetime: Lifetim
   // A weak reference is enough, because Node keeps an open handle alive.
   const [reference, isLate] = [new WeakRef(handle), lifetime.isStopped];
   const holder = (): Holder => holderOf(reference.deref() ?? {});
-  // Reading a UDP socket's `_handle` is deprecated.
+  // Assume that a UDP socket is open, because reading its `_handle` is deprecated.
   const isOpen = (): boolean => reference.deref() !== undefined && (type === 'UDPWRAP' || holder()._handle !== null);
   // Never close stdout or stderr. Node opens them for the first code that uses them, which may be the application's.
   const isActive = (): boolean => isOpen() && !holder()._isStdio;

@@ -11,13 +11,19 @@ export interface WatchdogData {
   readonly entryStates: typeof entryStates;
   readonly entryDeadlineMs: Float64Array;
   readonly sampleMs: number;
-  /** A run that grows the process by more than this endangers it. */
+  /**
+   * A function that grows the process by more than this in one run is recorded as the likely cause of any crash that
+   * follows.
+   */
   readonly growthBytesMax: number;
   /** Evaluated in the main thread to interrupt a late callback. */
   readonly expression: string;
 }
 
-/** The file that names a function while it endangers the process, and the line for each owner's id. */
+/**
+ * Tells the watchdog how to record a function that might crash the process: the file to write, and the line that
+ * identifies each function, by `Owner` id.
+ */
 export interface CrashMarkers {
   readonly path: string;
   readonly lines: ReadonlyMap<number, string>;
@@ -34,8 +40,8 @@ export type WatchdogOrder =
   | { readonly survived: number };
 
 /**
- * What the watchdog sends to the main thread: that a connection has closed, or the serial of a blamed run that has
- * ended.
+ * What the watchdog sends to the main thread: that a connection has closed, or that a run which it had recorded as a
+ * crash risk has ended. `ended` is that run's `words.serial`.
  */
 export type WatchdogReport = { readonly peer: number; readonly wasOpen: boolean } | { readonly ended: number };
 
@@ -48,7 +54,10 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
   const { activity, words, kinds, steps, entryStates, entryDeadlineMs, sampleMs, growthBytesMax, expression } =
     workerData as WatchdogData;
-  /** A run that has computed for this long beyond its limit is inside V8, which would otherwise have terminated it. */
+  /**
+   * A run that exceeds its time limit by this much must be stuck in a V8 built-in, because JavaScript code would have
+   * been terminated by then.
+   */
   const overrunMs = 200;
   /**
    * A run that lasts `afterMs` may cause a failover, so the peers are told about it at a smaller growth of memory than
@@ -63,9 +72,9 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   const links = createLinks((peer, wasOpen) => parentPort?.postMessage({ peer, wasOpen }));
   let markers: CrashMarkers | null = null;
   let unmark: (() => Promise<void>) | null = null;
-  /** The latest notice, until the file and the peers have it. */
+  /** The latest crash notice, until it has been written to the marker file and sent to the peers. */
   let unpublished: CrashNotice | null = null;
-  /** The run that the peers know of. */
+  /** The run that was last reported to the peers as a crash risk, or null. */
   let named: { readonly serial: number; readonly isBlamed: boolean } | null = null;
   let run = { serial: 0, samples: 0, cpu: process.cpuUsage(), rssBytes: 0 };
   let wasLate = false;
@@ -76,8 +85,8 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   function judgeDanger(): void {
     const grownBytes = process.memoryUsage.rss() - run.rssBytes;
     if (grownBytes > growthBytesMax) return name(true);
-    // Do not replace a run that is already blamed. This one may only be slow because V8 is collecting the other's
-    // garbage.
+    // If an earlier run is still recorded as the crash risk, keep that record. The current run may only be slow because
+    // V8 is collecting the earlier run's garbage.
     if (named?.isBlamed === true) return;
     const { user, system } = process.cpuUsage(run.cpu);
     const [tookMs, limitMs] = [run.samples * sampleMs, read(words.limitMs)];
@@ -100,8 +109,8 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   }
 
   /**
-   * This thread must never block on the disk, because it alone ends an endless handler. A notice replaces any that
-   * still waits.
+   * Writes a notice to the marker file and sends it to the peers, replacing any notice that still waits. The write is
+   * asynchronous, because only this thread can end an endless handler, so it must never block.
    */
   async function publish(latest: CrashNotice): Promise<void> {
     const isPublishing = unpublished !== null;
@@ -109,14 +118,18 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     if (isPublishing) return;
     while (unpublished !== null) {
       const notice: CrashNotice = unpublished;
-      // Write the file before notifying the peers, because after a restart they believe what the file says.
+      // Write the file before notifying the peers, because after a restart this node sends them the file's content,
+      // which overrides earlier notices.
       await mark(notice.isBlamed === true ? (notice.running ?? null) : null);
       links.send(notice);
       if (unpublished === notice) unpublished = null;
     }
   }
 
-  /** Replaces or removes this process's line. It needs no sync: it has to outlive the process, but not the machine. */
+  /**
+   * Replaces or removes this process's line in the crash marker file. It needs no fsync, because the line must survive
+   * only a crash of the process, not of the machine.
+   */
   async function mark(line: string | null): Promise<void> {
     const undo = unmark;
     unmark = null;
@@ -143,8 +156,8 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
       if (isRunning) judgeDanger();
       return;
     }
-    // What a run has kept can end V8 in its next collection, so the blame lasts until the main thread has checked the
-    // heap.
+    // The run has ended. If it was recorded as the likely cause of a crash, keep that record until the main thread has
+    // checked the heap: memory that the run retained can still crash V8 in the next collection.
     if (named?.isBlamed === false) clearName();
     else if (named?.serial === run.serial) parentPort?.postMessage({ ended: run.serial });
     run = { serial, samples: 0, cpu: process.cpuUsage(), rssBytes: isRunning ? process.memoryUsage.rss() : Infinity };
@@ -181,7 +194,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   }
 
   /**
-   * Terminates the running entry if it is overdue, and otherwise returns the time that it has left. See
+   * Terminates the running handler if it is overdue, and otherwise returns the time that it has left. See
    * watched-entry.ts.
    */
   function enforceDeadline(): number {
@@ -199,7 +212,10 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     return Infinity;
   }
 
-  /** A deadline splits the pause without shortening it, because `judgeDanger` measures time in samples. */
+  /**
+   * Sleeps for `ms`, waking in between to enforce a handler's deadline. It always sleeps the remainder too, because
+   * `judgeDanger` measures time by counting these pauses.
+   */
   function pause(ms: number): void {
     const firstMs = Math.min(ms, enforceDeadline());
     terminateIfAsked(firstMs);
@@ -219,7 +235,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     wasLate = kind === kinds.late;
     if (kind === kinds.node && run.samples >= idleSamplesMax) {
       Atomics.store(activity, words.isAsleep, 1);
-      // The thread's event loop goes on meanwhile, for the connections to the peers.
+      // Wait asynchronously, so that this thread's event loop keeps serving the connections to the peers.
       const sleep = read(words.serial) === run.serial ? Atomics.waitAsync(activity, words.isAsleep, 1) : null;
       if (sleep?.async === true) return void sleep.value.then(sample);
     } else if (unpublished !== null) {

@@ -13,21 +13,28 @@ export const sampleMs = 10;
 /** How long the main thread waits for the watchdog to take up a termination. */
 const answerMsMax = 1_000;
 /**
- * A run counts as dangerous once it grows the process by `bytes`, or by `heapShare` of the heap if that is less. An
- * allocation that ends V8 takes more than `bytes` before it fails, and a node keeps more than `heapShare` free.
+ * A run counts as a crash risk once it grows the process by `bytes`, or by `heapShare` of the heap if that is less.
+ * Both thresholds are reached before V8 dies: a fatal allocation first takes more than `bytes`, and a node keeps more
+ * than `heapShare` of its heap free.
  */
 const dangerousGrowth = { bytes: 96 * 1_048_576, heapShare: 0.25 } as const;
-/** With this share of the heap in use, only a collection shows whether the process can go on. */
+/**
+ * If this fraction of the heap is in use after a risky run, a garbage collection is forced to find out whether the
+ * process survives.
+ */
 const doubtfulHeapShare = 0.9;
 const interruptKey = 'kimberlite.interrupt';
 
 /**
- * A thread that watches the application's code. It ends overdue handlers and late callbacks through Node's inspector,
- * which opens no port, and it names a function on disk and to the peers while V8 may be about to die in it. Under TLS
- * it also sends pause notices.
+ * A thread that watches the application's code. It terminates overdue handlers and asynchronous callbacks through
+ * Node's inspector, without opening a port. While a function might crash V8, it records that function on disk and
+ * reports it to the peers. Under TLS it also sends the notices that warn peers of a pause.
  */
 export class Watchdog {
-  /** Called on top of a late callback that has been running for a while. */
+  /**
+   * Called in the main thread when the watchdog interrupts a long-running application callback, which is still on the
+   * stack.
+   */
   interrupted: () => void = () => {};
   private worker: Worker | undefined;
   private isWatching = false;
@@ -86,7 +93,7 @@ export class Watchdog {
     return true;
   }
 
-  /** Replaces the functions that the watchdog may name. */
+  /** Replaces the functions that the watchdog may report as the cause of a crash. */
   setMarkers(markers: CrashMarkers): void {
     this.worker?.postMessage(markers);
     if (this.isWatching || this.worker === undefined) return;
@@ -94,7 +101,7 @@ export class Watchdog {
     this.startsWatching();
   }
 
-  /** Calls back once the thread has functions to name. */
+  /** Calls `callback` once `setMarkers` has given the thread functions to watch. */
   whenWatching(callback: () => void): void {
     if (this.isWatching) callback();
     else if (this.worker !== undefined) this.startsWatching = callback;

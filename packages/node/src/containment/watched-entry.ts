@@ -44,11 +44,15 @@ let session: Session | null | undefined;
 let current: Entry | null = null;
 let lastId = 0;
 let hasPrinted = false;
-/** After a termination that did not reach the evaluation, V8 refuses further ones until the stack has been empty. */
+/**
+ * Set if a termination was due but did not unwind the handler. V8 then refuses further terminations until the stack has
+ * been empty.
+ */
 let hasLostTermination = false;
 
 /**
- * Returns only if the watchdog could not send the termination, or if a `vm` timeout inside the work has cancelled it.
+ * Blocks until the watchdog's termination unwinds the stack. It returns only if the watchdog could not send the
+ * termination, or if a `vm` timeout inside the handler has cancelled it.
  */
 function awaitTermination(): void {
   while (load(activity, words.entry) === entryStates.claimed)

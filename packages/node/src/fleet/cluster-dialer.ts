@@ -12,7 +12,9 @@ export interface ClusterRequest {
   readonly signal?: AbortSignal;
 }
 
-/** Idle connections close before a node or a proxy would close them under a request. */
+/**
+ * Idle connections are closed early, so that the other node or a proxy never closes one just as a request reuses it.
+ */
 const agentOptions = { keepAlive: true, timeout: 4_000 } as const;
 
 /** Opens HTTP requests to the client ports of other clusters. */

@@ -11,9 +11,9 @@ import { createProof, type NodeClaims, type NodeProof, readProof, type Release }
 
 export interface FleetOptions {
   readonly config: NodeConfig;
-  /** Null while the replica has no state, and for an application's own machine. */
+  /** Returns the replicated state. Null while the replica has none, and for a custom state machine. */
   readonly state: () => KernelState | null;
-  /** Undefined without TLS. */
+  /** Returns the node's peer certificate, key and CAs. Undefined without TLS. */
   readonly identity: () => Certificates['identity'] | undefined;
   /** How long after its admission a run of an action or a route can still make calls. */
   readonly runMsMax: () => number;
@@ -23,7 +23,10 @@ type MoveRecord = NonNullable<ReturnType<typeof findMove>>;
 
 export const proofHeader = 'kimberlite-node';
 
-/** A proof is sent for one minute. The rest of its life allows for the difference between clocks. */
+/**
+ * A node reuses its signed proof of identity for `used` milliseconds, and other clusters accept it for `valid`. The
+ * difference allows for clock skew.
+ */
 const proofMs = { used: 60_000, valid: 300_000 } as const;
 /** Verified proofs that are kept. Each node of another cluster has a few. */
 const knownProofsMax = 1_024;

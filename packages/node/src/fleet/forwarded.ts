@@ -13,7 +13,10 @@ const schema = z.object({
   hops: z.int().positive(),
   /** The request's `Origin`, which the first node has checked against its own allowed origins. */
   origin: z.string().optional(),
-  /** The key of a visitor's limits. It has no space, so that `formatSource` cannot make it look like a relay. */
+  /**
+   * The anonymous caller's address, by which its limits are counted. It must contain no space, or `formatSource` would
+   * produce text that parses as a trusted relay connection.
+   */
   address: z
     .string()
     .regex(/^[!-~]{1,128}$/)
@@ -30,8 +33,8 @@ export const formatForwarded = (forwarded: Forwarded): string =>
   Buffer.from(JSON.stringify(forwarded)).toString('base64url');
 
 /**
- * Null unless the request was forwarded. Only a proven node can name the caller's address, its URL and the site's
- * origin.
+ * Parses the forwarding header, or returns null if the request was not forwarded. The caller's address, the URL and the
+ * site's origin are accepted only if the sender has proved that it is a node of a known cluster.
  */
 export function forwardedOf(request: HttpRequest, fleet: Fleet): Forwarded | null {
   const text = request.headers[forwardedHeader];

@@ -3,15 +3,18 @@ import { isHex128 } from '@kimberlite/base';
 import { z } from 'zod';
 import { type Certificates, isTrusted } from '../security/certificates.ts';
 
-// How a node shows another cluster whose node it is. The client port asks for no certificates and may be behind a
-// proxy, so the node signs its claims with the key of its peer certificate, and sends them in a header.
+// How a node proves to another cluster which cluster it belongs to. The client port asks for no certificates and may be
+// behind a proxy, so the node signs its claims with the key of its peer certificate, and sends them in a header.
 //
 // The target of a move accepts the proof if a record in `$moves` names that cluster, and the certificate comes from a
 // trusted CA and identifies that cluster. It then trusts the old node to identify visitors. It also trusts it to
 // identify the callers of the moved tenant's actions, until about five minutes after the module's longest timeout has
 // passed.
 
-/** The fields with which a source has released a tenant, and with which the target activates its copy. */
+/**
+ * Describes the point at which the source cluster of a move stopped serving (released) a tenant. The target activates
+ * its copy with the same fields.
+ */
 const releaseSchema = z.object({
   tenantId: z.int().positive(),
   move: z.string(),
@@ -21,7 +24,10 @@ const releaseSchema = z.object({
   timestamp: z.int(),
 });
 
-/** What the sender's cluster has committed about a release. `to` is the id of the cluster that may act on it. */
+/**
+ * The phase of a tenant's move that the sender's cluster has committed. `to` is the id of the cluster that may act on
+ * the report.
+ */
 const reportSchema = z.object({
   phase: z.enum(['released', 'arrived', 'discarded']),
   to: z.string(),
@@ -34,9 +40,15 @@ export type SwitchReport = z.output<typeof reportSchema>;
 const claimsSchema = z.object({
   cluster: z.string().refine(isHex128),
   expiresAtMs: z.int(),
-  /** Set for the connection of a relay. */
+  /**
+   * Set if the connection carries calls on behalf of other callers: the secret prefix of the tokens that name them (see
+   * relay.ts).
+   */
   relayKey: z.string().refine(isHex128).optional(),
-  /** Set when two clusters complete a move without its command. */
+  /**
+   * The state of a move. Set when two clusters complete it by themselves, because `kimberlite tenant move` was
+   * interrupted.
+   */
   report: reportSchema.optional(),
 });
 
@@ -50,7 +62,10 @@ export interface NodeProof {
 
 type Identity = Certificates['identity'];
 
-/** The prefix keeps the signature from meaning anything in a TLS handshake. */
+/**
+ * The bytes that a proof signs. The key also serves TLS, so the prefix ensures that the signature cannot be reused in a
+ * handshake.
+ */
 const signedBytes = (claims: Buffer): Buffer => Buffer.concat([Buffer.from('kimberlite node proof\n'), claims]);
 const hashFor = ({ asymmetricKeyType }: KeyObject): string | null =>
   asymmetricKeyType?.startsWith('ed') ? null : 'sha256';
@@ -62,7 +77,10 @@ export function createProof(claims: NodeClaims, identity: Identity | undefined):
   return [json, ...signed].map((part) => part.toString('base64url')).join('.');
 }
 
-/** Null if the text is malformed. The caller checks the expiry and the signer's names. */
+/**
+ * Parses a proof and checks its signature. Returns null if the text is malformed. The caller must check the expiry and
+ * the signer's names.
+ */
 export function readProof(text: string, identity: Identity | undefined): NodeProof | null {
   const [json, certificate, signature] = text.split('.', 3).map((part) => Buffer.from(part, 'base64url'));
   try {

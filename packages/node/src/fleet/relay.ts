@@ -3,13 +3,17 @@ import { type Caller, tokenLengthMax, visitorAt, withoutToken } from '@kimberlit
 import { z } from 'zod';
 
 // A relay is an SDK client inside a node that calls functions for many callers. In place of a token, its calls may
-// carry the caller itself as JSON. Before protocol version 5 it reaches the node's own cluster, by a local socket that
-// a forwarding node proves to its peer. It also finishes an action whose tenant has just moved: it follows with its
-// node's proof, and is trusted for that tenant.
+// carry the caller's identity as JSON. It has two uses.
+//
+// Before protocol version 5, it carries calls to the node's own cluster, over a local socket or an authenticated peer
+// tunnel.
+//
+// It also carries the remaining calls of an action whose tenant has just moved. The relay then presents its node's
+// signed proof to the new cluster, which trusts it for that tenant.
 
 /**
- * The secret prefix of the tokens in which this node's relay names a caller. A user does not know it, so a token that
- * the relay only passes on can never name one.
+ * The secret prefix of tokens in which this node states a caller's identity without a signature. Users do not know it,
+ * so they cannot forge such a token.
  */
 export const ownRelayKey = randomBytes(16).toString('hex');
 
@@ -25,15 +29,16 @@ export const relayCaller: Caller = {
 };
 
 /**
- * The `token` of a relay's call for this caller. A run's caller must name the run's tenant, because another cluster
- * accepts no other.
+ * Builds the token in which this node vouches for a caller that it has already authenticated. For an action's caller
+ * with access to all tenants, the token names `tenantId`, because another cluster trusts this node only for the tenant
+ * that has moved.
  */
 export function vouchFor(caller: Caller, tenantId: number): string {
   const coversAllTenants = caller.internalRole !== undefined && caller.tenantId === 'all';
   const named = coversAllTenants ? { ...caller, tenantId, coversAllTenants } : caller;
   const token = ownRelayKey + JSON.stringify(named);
   if (token.length <= tokenLengthMax || caller.signIn === undefined) return token;
-  // Leave out the claims. Only a handler that reads them will then fail.
+  // The token is too long, so leave out the claims. Only a handler that reads them will then fail.
   return ownRelayKey + JSON.stringify({ ...named, signIn: { ...caller.signIn, claims: '' } });
 }
 
@@ -63,8 +68,8 @@ const foreignSchema = z.union([
 ]);
 
 /**
- * The caller that another cluster's relay names, or null. It can name only a visitor, or the caller of a run that
- * `mayActFor` allows.
+ * Parses the caller that a node of another cluster vouches for. Returns null unless it is an anonymous caller, or an
+ * action's caller in a tenant that `mayActFor` allows.
  */
 export function foreignCaller(json: string, mayActFor: (tenantId: number) => boolean): Caller | null {
   try {

@@ -31,7 +31,7 @@ export interface MovedRequest {
   readonly moved: ErrorReport;
   /** How long the other cluster may take to run it. */
   readonly timeoutMs: number;
-  /** Set for a route. */
+  /** The URL that the caller requested. Set only for a route. */
   readonly url?: string;
   readonly siteOrigin?: string | undefined;
 }
@@ -51,7 +51,10 @@ const switchWait = { totalMs: 10_000, firstMs: 20, longestMs: 250 } as const;
 const marginMs = 2_000;
 /** An endpoint that has failed is tried last for this long. */
 const avoidMs = 10_000;
-/** The requests for one other cluster, so that one that hangs leaves most of the node's capacity to other tenants. */
+/**
+ * The most requests in flight to one other cluster, so that a cluster that hangs leaves most of this node's capacity to
+ * other tenants.
+ */
 export const runningMax = 1_024;
 
 /** Headers that concern one connection. */
@@ -60,7 +63,10 @@ const hopByHop = /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|
 const endToEnd = (headers: IncomingHttpHeaders): IncomingHttpHeaders =>
   Object.fromEntries(Object.entries(headers).filter(([name]) => !hopByHop.test(name)));
 
-/** Names the tenant of a call, because the other cluster may have another default. */
+/**
+ * The path to forward to. A function call gets an explicit `tenantId`, because the other cluster may have a different
+ * default tenant.
+ */
 function pathOf({ request: { url: path = '/' }, url, moved }: MovedRequest): string {
   if (url !== undefined) return path;
   const [name, search] = path.split('?', 2);
@@ -91,8 +97,8 @@ export class RequestForwarder {
   async forward(given: MovedRequest): Promise<Answer | null> {
     const { request, response, moved } = given;
     const { fleet } = this.options;
-    // Without endpoints there is nowhere to forward to. The node's client gives such an error to a call that was
-    // overtaken during an aborted move.
+    // Without endpoints there is nowhere to forward to. The node's SDK client reports such a `TenantMoved` for a call
+    // that later calls overtook while a move was aborted.
     if (moved['endpoints'] === undefined) return errorAnswer(moved);
     nameEndpoints(response, moved);
     const hops = forwardedOf(request, fleet)?.hops ?? 0;

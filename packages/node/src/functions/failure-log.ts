@@ -16,11 +16,14 @@ interface Window {
 }
 
 /**
- * Logs the failures of an application's code. Its own text stays out of `msg` and `stack`, of which `sysdump` copies
- * parts.
+ * Logs the failures of an application's code. The application's error text is kept out of the log fields `msg` and
+ * `stack`, because `kimberlite sysdump` copies parts of them into bug reports.
  */
 export class FailureLog {
-  /** The current window of each function. A function's late errors have a separate one. */
+  /**
+   * The current rate-limit window of each function. Errors of callbacks that run after a function has returned have a
+   * separate window.
+   */
   private readonly windows = new Map<string, Window>();
   private readonly logger: Logger;
   private readonly output: HandlerOutput;
@@ -40,8 +43,8 @@ export class FailureLog {
   }
 
   /**
-   * Logs an error of a callback that a handler or a module has left behind. The error of a socket has no frame of its
-   * creator.
+   * Logs an error from a callback that ran after its handler or module had returned. If the stack has no application
+   * frame, as for a socket error, the function's definition is given as the location.
    */
   late({ owner, message, stack }: LateFault, module: string): void {
     const admitted = this.admit(`late ${owner?.name ?? ''}`);
@@ -52,18 +55,24 @@ export class FailureLog {
     this.logger.write('warn', `a timer or promise of ${module} failed`, fields);
   }
 
-  /** Lets the failures of a new module show at once. */
+  /** Resets the rate limits, so that the failures of a newly loaded module are logged at once. */
   reset(): void {
     this.windows.clear();
   }
 
-  /** `kimberlite logs` shows every failure. Those that the log drops have no stack, which is costly to parse. */
+  /**
+   * Records a failure for `kimberlite logs`, which shows all of them. Callers omit `stack` for failures beyond the
+   * log's rate limit, because parsing it is costly.
+   */
   private keep(name: string | undefined, tenantId: number | undefined, message: string, stack?: string): void {
     const text = [message.slice(0, messageLengthMax), ...applicationPlaces(stack)].join('\nat ');
     this.output.add({ stream: 'error', function: name, tenantId, text });
   }
 
-  /** Null if the line must be dropped. The first line of a window counts those that the previous window dropped. */
+  /**
+   * Applies the function's log rate limit. Returns null if the line must be dropped. For the first line of a window,
+   * `omitted` is the number that the previous window dropped.
+   */
   private admit(name: string): { readonly omitted?: number } | null {
     const nowMs = performance.now();
     const window = this.windows.get(name);

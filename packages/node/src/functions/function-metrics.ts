@@ -24,7 +24,10 @@ export class FunctionMetrics {
     );
   }
 
-  /** A function that remains keeps its counts. A new one starts at zero, so that an alert sees its first failure. */
+  /**
+   * Switches to a newly loaded module. A function that remains keeps its counts. A new one is exported with zeros, so
+   * that an alert sees its first failure as an increase.
+   */
   load(functions: Functions): void {
     const tallyOf = (name: string): Omit<Tally, 'kind'> =>
       this.tallies.get(name) ?? { runs: { ok: 0, rejected: 0, refused: 0, failed: 0 }, durations: new Durations() };

@@ -18,7 +18,10 @@ export async function loadFunctions(path: string, texts?: ModuleTexts, lifetime?
   throw new ModuleError(`${path} does not export functions: ${problem}; ${fix}`, module.files);
 }
 
-/** A module of functions with what its files have started. Ending the lifetime stops that, if the edition allows it. */
+/**
+ * A module of functions, with a `Lifetime` that tracks the timers and sockets that it has opened. Ending the lifetime
+ * closes them if the module's edition includes `stopped-releases`.
+ */
 export interface StoppableFunctions extends LoadedFunctions {
   readonly lifetime: Lifetime;
 }

@@ -64,7 +64,10 @@ interface Follower {
   readonly tryWith?: (module: ModuleToTry, environment: NodeJS.ProcessEnv) => Promise<void>;
 }
 
-/** How often a node that loads a module warns its peers, and of how long a pause. */
+/**
+ * While it loads a module, a node warns its peers every `everyMs` that it may be silent for `pauseMs`, so that they
+ * start no view change.
+ */
 const loadNotice = { everyMs: 250, pauseMs: 2000 } as const;
 
 const code = 'functions-reload-failed';
@@ -84,17 +87,20 @@ export class NodeFunctions {
   private readonly logger: Logger;
   private readonly refusals: Refusals;
   private owners: ReadonlyMap<string, Owner> = new Map();
-  /** Owns the functions that the runner defines itself. */
+  /** The `Owner` to which built-in functions, such as `_batch`, are attributed. */
   private readonly builtIn = new Owner('the functions module');
   private readonly mayBlock: ((ms: number) => void) | undefined;
   private source: FunctionSource;
   /** The lifetime of the module that was staged last, until that module is adopted. */
   private staged: Lifetime | undefined;
-  /** Whether the secrets have changed since that module loaded. */
+  /** Whether the secrets have changed since the staged module loaded. */
   private isStagedStale = false;
   private follower: Follower | undefined;
   private warning: StatusWarning | null = null;
-  /** The end of the loads and switches so far. They take turns, so that older files never replace newer ones. */
+  /**
+   * Settles when all queued module loads and switches have finished. They run one at a time, so that older files never
+   * replace newer ones.
+   */
   private changes: Promise<unknown> = Promise.resolve();
 
   /** `mayBlock` is called before a handler that may block the process for this many milliseconds. */
@@ -115,7 +121,7 @@ export class NodeFunctions {
     this.logger = logger;
     this.metrics = new FunctionMetrics(metrics);
     this.failures = new FailureLog(logger, this.output);
-    // A node inside another program leaves that program's streams alone.
+    // Capture stdout and stderr only if the node owns the process, and not if it is embedded in another program.
     if (isContained()) {
       tapOutput((stream, text) => {
         const task = currentTask();
@@ -162,7 +168,7 @@ export class NodeFunctions {
     follower.use(this.source);
   }
 
-  /** The part of the status row. */
+  /** This class's contribution to the node's status: the hash of the loaded module. */
   describe(): { readonly functionsHash?: string } {
     return this.module === null ? {} : { functionsHash: this.module.hash };
   }
@@ -187,7 +193,8 @@ export class NodeFunctions {
   }
 
   /**
-   * Loads a module for `adopt`, and starts its process. It stops any that was staged before. The current one serves on.
+   * Loads a module and starts its child process, ready for `adopt` to switch to it. Any module that was staged earlier
+   * is discarded. The current module keeps serving meanwhile.
    */
   stage(load: (lifetime: Lifetime) => Promise<FunctionSource>): Promise<FunctionSource> {
     return this.inTurn(async () => {
@@ -198,8 +205,8 @@ export class NodeFunctions {
       try {
         const source = await this.announcing(() => load(lifetime));
         await this.follower?.prepare(source);
-        // Deploying the release in force again causes no switch. Still keep what this load has started, because it may
-        // have taken over the timers of the running copy.
+        // If the active release is deployed again, this load is never adopted. Keep its timers and sockets running
+        // anyway, because loading it may have replaced those of the active copy.
         const isInForce = 'path' in source && source.hash === this.module?.hash;
         if (isInForce && !editionHas(source.functions, 'stopped-releases')) lifetime.putInForce(false);
         return source;
@@ -210,7 +217,7 @@ export class NodeFunctions {
     });
   }
 
-  /** Takes the module that was staged last, or none. */
+  /** Switches to `source`, which is either the module that `stage` loaded last or a source without functions. */
   adopt(source: FunctionSource): Promise<void> {
     return this.inTurn(async () => {
       if ('path' in source && source.lifetime === this.staged) this.staged = undefined;
@@ -256,8 +263,8 @@ export class NodeFunctions {
     this.follower?.use(source);
     this.warning = null;
     if (!('path' in source)) return;
-    // A reload accepts all functions again. The first load must not, because the previous process may have died in this
-    // very module.
+    // A reload lifts the ban on functions that have crashed the node. The first load must keep it, because the previous
+    // process may have died in this very module.
     if (!isFirst) this.refusals.clear();
     this.refusals[isFirst ? 'start' : 'watch'](source.hash, [...this.owners.values()]);
     this.refusals.announce();
@@ -286,8 +293,8 @@ export class NodeFunctions {
       return { hash, problem: null, files };
     } catch (error) {
       if (isDeployed) lifetime.end();
-      // Keep what the refused files have started until the module in force ends. They may have taken over its jobs, and
-      // it is not loaded again to get them back.
+      // Keep the timers and sockets of the failed load until the active module is replaced. The failed load may have
+      // cancelled the active module's background jobs to start its own, and nothing would restart them.
       else lifetime.endWith(module.lifetime);
       const thrown = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
       if (secrets) return { hash: previous, problem: secrets.refuse(thrown), files };

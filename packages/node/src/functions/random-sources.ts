@@ -2,9 +2,9 @@ import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { noteRandomDraw } from '@kimberlite/functions/runtime';
 
-// The viewers of a live query must not share a run that has drawn a random value. These wrappers report each draw, and
-// change no result. They are permanent, because a library may keep the function that it finds when it loads, as lodash
-// does.
+// Subscribers to the same live query normally share one run of it, but must not if the run has drawn a random value.
+// These wrappers report each draw, and change no result. They are permanent, because a library may keep the function
+// that it finds when it loads, as lodash does.
 
 /** The synchronous sources of randomness in `crypto`. A query's handler cannot wait for the asynchronous ones. */
 const cryptoSources = [
@@ -33,7 +33,7 @@ export function watchCrypto(): void {
   syncBuiltinESMExports();
 }
 
-/** Call it before a module loads. */
+/** Wraps `Math.random` and the random functions of `crypto` to notice their use. Call it before a module loads. */
 export function watchRandomSources(): void {
   watchCrypto();
   if (isWatched.math) return;

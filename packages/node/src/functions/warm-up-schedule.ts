@@ -12,8 +12,8 @@ import type { Logger } from '@kimberlite/host';
  */
 const busy = { checkMs: 1000, commandsMin: 100 } as const;
 /**
- * The steps of a warm-up, which are enough to trigger V8's quick compilers. More would start its slow one, most of
- * whose code would not fit the real application.
+ * The number of steps in a warm-up, which is enough to trigger V8's fast compiler tiers. More would start the slow
+ * optimizing compiler, most of whose output would not fit the real application.
  */
 const steps = 120;
 /** The pause between two steps, each of which takes a few milliseconds. */

@@ -10,9 +10,9 @@ import { clientSilentTicksMax, livenessTickMs, serverSocketOptions } from '../ne
 import type { Upgrade } from '../network/websocket-upgrade.ts';
 import type { CallServer } from './call-server.ts';
 
-// A link carries all of a node's deliveries to one other node. Each WebSocket message is a line of JSON and then a
-// frame of the client protocol: `[id, client, sender, view]` with a request or a query, `[id]` alone to cancel it, and
-// `[id]` with the reply.
+// A link is one WebSocket that carries all the requests and queries that a node sends to one other node for its HTTP
+// callers and actions. Each WebSocket message is a line of JSON and then a frame of the client protocol:
+// `[id, client, sender, view]` with a request or a query, `[id]` alone to cancel it, and `[id]` with the reply.
 
 export interface Wire {
   readonly socket: WebSocket;
@@ -70,7 +70,7 @@ export function readLinkMessage(bytes: Buffer): LinkMessage | null {
   const end = bytes.indexOf(0x0a) + 1;
   try {
     const head = headSchema.parse(JSON.parse(bytes.toString('utf8', 0, end)));
-    // A copy, so that a queued call does not retain all that was read with it.
+    // Copy the frame, so that a queued call does not keep the whole read buffer in memory.
     return [head, new Uint8Array(bytes.subarray(end))];
   } catch {
     return null;
@@ -109,7 +109,10 @@ function listen({ socket, raw }: Wire, take: (message: LinkMessage) => boolean):
   });
 }
 
-/** Both ends of a node's links. A link closes with the peer connection of its two nodes, which has authenticated it. */
+/**
+ * Opens and accepts the WebSockets over which nodes pass calls to each other. Such a link is authenticated through the
+ * two nodes' peer connection, and closes with it.
+ */
 export class CallLinks {
   private readonly options: CallLinksOptions;
   private readonly links = new Map<string, Deliver>();
@@ -169,7 +172,10 @@ export class CallLinks {
     };
   }
 
-  /** The forwarding proof must have been checked. */
+  /**
+   * Serves a link that another node has opened. The caller must already have verified that the upgrade comes from a
+   * peer.
+   */
   accept({ request, socket: raw, head }: Upgrade): void {
     const { codec, serve } = this.options;
     this.server.handleUpgrade(request, raw, head, (socket) => {

@@ -17,7 +17,7 @@ interface Served {
   readonly connection: number;
   readonly delivery: Delivery;
   readonly unreadBytes: (() => number) | undefined;
-  /** Null once the sender has given the delivery up. */
+  /** Reports the result to the sender. Null once the sender has cancelled the request. */
   ended: ((end: DeliveryEnd) => void) | null;
 }
 
@@ -45,17 +45,26 @@ function verdictOf(login: LoginResult, { address, isOfRun }: Sender): Verdict {
   return ok({ caller: isOfRun === true && isVerified ? { isPerCall: true, ...caller } : caller, isVerified });
 }
 
-/** Hands deliveries to this node's host, with the same scheduling and admission as the frames of an SDK. */
+/**
+ * Hands requests and queries from a node's gateway (deliveries) to this node's replica, with the same scheduling and
+ * admission as the frames of an SDK client.
+ */
 export class CallServer {
   private readonly options: CallServerOptions;
-  /** These ids are negative, so that they cannot collide with those of WebSocket connections. */
+  /**
+   * The last connection id that was made up for a delivery. These ids are negative, so that they cannot collide with
+   * those of WebSocket connections.
+   */
   private lastConnection = 0;
 
   constructor(options: CallServerOptions) {
     this.options = options;
   }
 
-  /** A `Deliver`. `unreadBytes` is given for a delivery from another node, and measures the backlog of its link. */
+  /**
+   * Submits a request or query to the local replica, and returns a function that cancels it. If it came from another
+   * node, `unreadBytes` measures the replies that are queued for that node.
+   */
   readonly deliver = (
     delivery: Delivery,
     ended: (end: DeliveryEnd) => void,

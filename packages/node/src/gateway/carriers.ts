@@ -17,7 +17,10 @@ export interface Addressed {
 
 interface Write {
   readonly type: 'command' | 'mutation';
-  /** The writes that a group gets in one event-loop iteration run in that order. */
+  /**
+   * An ordering key. Writes with the same key that are submitted in one event-loop iteration run in the order of
+   * submission.
+   */
   readonly group: string;
 }
 
@@ -33,7 +36,9 @@ interface Read {
 /** A call in the form that every carrier takes. */
 export type Outgoing = (Write | Read) & {
   readonly purpose: Purpose;
-  /** Gets a token if the call travels on a connection that several senders share, and must include it. */
+  /**
+   * Encodes the call. On a connection that several senders share, it receives the sender's token and must include it.
+   */
   readonly encode: (token?: string) => Uint8Array;
 };
 
@@ -44,7 +49,8 @@ export type Finish<T> = (result: CallResult) => Awaitable<T>;
 export type Carrier = <T>(to: Addressed, call: Outgoing, finish: Finish<T>) => Promise<T>;
 
 /**
- * The usual carrier. It needs no connection for each sender, but reaches only this cluster, from protocol version 5.
+ * The usual `Carrier`, which sends calls without a connection for each sender. It needs protocol version 5, and reaches
+ * only this cluster.
  */
 export function flightCarrier(flights: Flights): Carrier {
   return ({ sender, deadlineMs }, call, finish) =>
@@ -64,7 +70,10 @@ export function flightCarrier(flights: Flights): Carrier {
     });
 }
 
-/** Reaches any primary, also that of a tenant which has moved to another cluster. */
+/**
+ * The fallback `Carrier`, which sends calls through SDK clients. It works with every protocol version, and can follow a
+ * tenant to another cluster.
+ */
 export function clientCarrier(clients: SdkClients): Carrier {
   return (to, call, finish) =>
     clients

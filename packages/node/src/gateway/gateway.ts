@@ -25,7 +25,7 @@ export interface FunctionCall {
   readonly input: string;
   readonly idempotencyKey: string | undefined;
   readonly retryRejected?: boolean | undefined;
-  /** Only a query can have another level than `linearizable`. */
+  /** The consistency level. A mutation always has `linearizable`. */
   readonly level: Level;
 }
 
@@ -58,7 +58,7 @@ export class Gateway {
     this.byClient = clientCarrier(this.clients);
   }
 
-  /** Whether every possible primary takes deliveries. */
+  /** Whether the protocol version in force lets this node pass calls straight to any primary, without an SDK client. */
   get isDirect(): boolean {
     return isInForce('forwarded-calls', this.options.versionInForce());
   }
@@ -67,7 +67,10 @@ export class Gateway {
     return name === '_schedule' || this.options.isMutation(name);
   }
 
-  /** The mutations that one sender calls in a tenant in one event-loop iteration run in that order. */
+  /**
+   * Calls a query or a mutation by name. Mutations that one sender submits for one tenant in one event-loop iteration
+   * run in the order of submission.
+   */
   call(to: Addressed, call: FunctionCall): Promise<FunctionResult> {
     const isWeak = call.level.type !== 'linearizable';
     const isQuery = isWeak || !this.isMutation(call.name);
@@ -91,7 +94,10 @@ export class Gateway {
     return !isQuery && hasCode(other, 'FunctionNotFound') ? { result, isQuery } : { result: other, isQuery: !isQuery };
   }
 
-  /** The commands that a lane gets in one event-loop iteration form one request, if they fit. A lane has one sender. */
+  /**
+   * Sends a command. Commands with the same `lane` that are submitted in one event-loop iteration share one request, if
+   * they fit. All commands of a lane must have the same sender.
+   */
   command(to: Addressed, lane: string, { packed, hasId }: EncodedCommand): Promise<CallResult> {
     const call: Outgoing = { type: 'command', purpose: `exec ${lane}`, group: lane, encode: () => packed };
     return this.send(to, call, hasId ? retryableWithKey : unchanged);

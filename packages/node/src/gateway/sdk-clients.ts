@@ -23,16 +23,22 @@ export interface SdkClientsOptions {
 }
 
 /**
- * Clients are limited because each is a connection, and those that write have a session. Once there are `own` of them,
- * the calls of further tokens share relaying clients.
+ * The most pooled SDK clients, each of which takes a connection, and a session if it writes. Until the pool has `own`
+ * clients, each token gets its own. Further tokens share clients that send a token with each call.
  */
 const clientsMax = { all: 1024, own: 256 } as const;
-/** Runs are spread over relays by tenant. Users are spread by tenant and caller, and so are visitors. */
+/**
+ * How many shared clients (relays) there are. Calls of actions and routes are spread over `runs` relays by tenant.
+ * Calls of users, and separately of anonymous callers, are spread over `tenants` times `callers` relays.
+ */
 const relaysMax = { runs: 256, tenants: 8, callers: 4 } as const;
 /** How long an unused client is kept. Registering its session again costs one op. */
 const idleMs = 60_000;
 
-/** A client keeps its calls in order, so each purpose has its own. */
+/**
+ * What a pooled client is used for. Each purpose gets a separate client, because a client keeps its calls in order, so
+ * one kind would wait for another.
+ */
 export type Purpose = 'call' | 'query' | `exec ${string}`;
 
 interface Pooled {
@@ -45,13 +51,13 @@ const nameOf = ({ token, isEncrypted }: Sender, purpose: Purpose): string =>
   JSON.stringify([token, isEncrypted, purpose]);
 
 /**
- * Reaches the primaries that take no deliveries from this node: that of another cluster, and one from before protocol
- * version 5.
+ * A pool of SDK clients for the primaries to which this node cannot pass calls directly: that of another cluster, or
+ * that of its own cluster before protocol version 5.
  */
 export class SdkClients {
   private readonly options: SdkClientsOptions;
   private readonly sizeMax: number;
-  /** The least recently used comes first. */
+  /** The open clients by name, least recently used first. */
   private readonly pooled = new Map<string, Pooled>();
   private isClosed = false;
 
@@ -60,7 +66,10 @@ export class SdkClients {
     this.sizeMax = sizeMax;
   }
 
-  /** `send` gets a token if the client is a relay, and must put it into its call. */
+  /**
+   * Calls `send` with a pooled client for this sender. If several senders share that client, `send` also gets a token,
+   * which it must put into its call.
+   */
   async use(
     sender: Sender,
     tenantId: number,
@@ -79,8 +88,8 @@ export class SdkClients {
     };
     this.pooled.delete(name);
     this.pooled.set(name, entry);
-    // The tenant is here now, so forget where the client had followed it to. That cluster may be retired, or may have
-    // forgotten the tenant.
+    // If the tenant has moved to this cluster, drop the client's cached route to its previous cluster, which may be
+    // retired or may have forgotten the tenant.
     if (this.options.fleet.hasArrived(tenantId)) entry.driver.router.routes.delete(tenantId);
     const token = sender.caller === undefined ? sender.token : vouchFor(sender.caller, tenantId);
     entry.users += 1;

@@ -53,7 +53,10 @@ function levelOf(parameters: URLSearchParams): Result<CallTarget['level'], Answe
     : ok({ type: 'at-least', position: atLeast });
 }
 
-/** `ownTenant` is the token's, or the visitors' default, or else `all`. */
+/**
+ * Parses the URL of a function call. `ownTenant` is the default if the URL names no tenant: the token's tenant, or the
+ * default for anonymous callers. `all` means that there is no default.
+ */
 export function callTargetOf(
   path: string,
   parameters: URLSearchParams,
@@ -84,7 +87,8 @@ export function* call(body: Buffer, header: string | undefined, options: CallOpt
   yield largeLengthOf(input.value);
   const key = header === undefined ? ok(undefined) : keyOf(header, []);
   if (!key.ok) return key.error;
-  // The result of a mutation that has committed is never dropped, so the budget must be checked first.
+  // Check the memory budget for responses before the call. Once a mutation has committed, its result must be delivered
+  // regardless.
   if (!budget.allowsGrowth(smallResponseBytes)) return errorAnswer(tooManyResponses);
   try {
     return invoke(encodeInput(input.value), key.value).then(({ result }) => answerOf(result, options), failed);

@@ -2,15 +2,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isInForce } from '@kimberlite/base';
 import type { ClusterStatus } from '@kimberlite/client';
 
-/** How long a survey's answer is used. */
+/** How long the answer from the cluster's status is cached. */
 const surveyKeptMs = 250;
 
-/** Whether the cluster supports claimed keys. Null if its status does not show that. */
+/**
+ * Whether the cluster supports the `ClaimKey` command, which reserves an idempotency key. Null if its status does not
+ * show that.
+ */
 function verdictOf({ replicas, primary }: ClusterStatus): boolean | null {
   const rows = replicas.filter((row) => row.reachable);
   if (rows.some(({ versionInForce }) => isInForce('claimed-keys', versionInForce))) return true;
   if (!rows.some(({ replica }) => replica === primary)) return null;
-  // If every member supports claims, the version is about to rise, and the primary holds a claim back until then.
+  // Answer yes if every member's release supports `ClaimKey`. The protocol version is then about to rise, and the
+  // primary delays the command until it has.
   return replicas.every((row) => row.reachable && isInForce('claimed-keys', row.versionNewest));
 }
 
@@ -23,7 +27,10 @@ export class ClaimSupport {
     this.versionInForce = versionInForce;
   }
 
-  /** Null if there is no answer by the deadline, a `performance.now()` value, or once `isStopping` is true. */
+  /**
+   * Resolves with whether the cluster supports `ClaimKey`. Resolves with null if that is still unknown at `deadlineMs`,
+   * a `performance.now()` value, or once `isStopping` is true.
+   */
   async ask(
     status: () => Promise<ClusterStatus>,
     deadlineMs: number,

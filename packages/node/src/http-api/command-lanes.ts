@@ -22,7 +22,8 @@ function moveOf(fleet: Fleet, { tenantId, isRevocation }: EncodedCommand): strin
 }
 
 /**
- * Keeps a queue for each token and tenant with running jobs, so that a fence or an unreachable cluster delays no other.
+ * Keeps a separate command queue (a lane) for each token and tenant with running requests. A tenant that is paused for
+ * a move, or whose cluster is unreachable, then delays no other.
  */
 export class CommandLanes {
   private readonly options: CommandLanesOptions;

@@ -14,7 +14,7 @@ import type { Slots } from '../platform/slots.ts';
 
 /** The commands of one HTTP request. */
 export interface Job {
-  /** If there are several, each has a form that can be chained. */
+  /** The commands in order. If there are several, each has an encoding that `chainCommand` accepts. */
   readonly commands: readonly EncodedCommand[];
   /** When the job times out, as a `performance.now()` value. */
   readonly deadlineMs: number;
@@ -25,7 +25,10 @@ export interface Job {
 }
 
 export interface CommandQueueOptions {
-  /** The commands of one event-loop iteration form one request, if they fit. */
+  /**
+   * Sends one command. Commands that are sent in one event-loop iteration share one request to the cluster, if they
+   * fit.
+   */
   readonly send: (command: EncodedCommand, deadlineMs: number) => Promise<CommandResult>;
   /** Limits the batches in flight that can have a large reply. Each holds one slot. */
   readonly slots: Slots;
@@ -41,7 +44,7 @@ interface Running extends Job {
   readonly crash: (error: unknown) => void;
 }
 
-/** What is left of one request to the cluster. */
+/** The remaining capacity of the batch that is being assembled. */
 interface Space {
   commands: number;
   bytes: number;
@@ -60,8 +63,9 @@ const mayResend = (result: CommandResult): boolean =>
   !result.ok && isCrowdedOut({ ...result.error.details, code: result.error.code, retryable: result.error.retryable });
 
 /**
- * Runs the jobs of one lane, one batch at a time and in rotation. A batch is one request to the cluster, so a
- * reply is bounded, and commands that met a shared limit can be sent again before any later one of their job.
+ * Runs the commands of several HTTP requests (jobs) in round-robin order, one batch at a time. Each batch is one
+ * request to the cluster. That bounds the size of a reply, and lets a command that hit a per-batch limit be resent
+ * before any later command of its job.
  */
 export class CommandQueue {
   private readonly options: CommandQueueOptions;
@@ -158,7 +162,10 @@ export class CommandQueue {
   }
 }
 
-/** Takes the job's next commands out of `space`. An empty batch takes any one command. */
+/**
+ * Returns as many of the job's next commands as fit in `space`, and deducts them from it. An empty batch accepts its
+ * first command whatever its size.
+ */
 function takeSlice({ commands, next, objection }: Running, sliceMax: number, space: Space): readonly EncodedCommand[] {
   const slice: EncodedCommand[] = [];
   for (const command of commands.slice(next, next + Math.min(sliceMax, space.commands))) {

@@ -7,7 +7,7 @@ export class Exchange {
   readonly request: HttpRequest;
   readonly response: HttpResponse;
   readonly budget: ResponseBudget;
-  /** Sets the size with which the response is counted. */
+  /** Sets how many bytes this response counts for in `budget`. */
   readonly resize: (bytes: number) => void;
   hasEnded = false;
   /**
@@ -35,7 +35,10 @@ export class Exchange {
     return new Promise((resolve) => this.onEnd(resolve));
   }
 
-  /** Aborted at the end. It is costly to make, and only a request for another cluster needs it. */
+  /**
+   * A signal that aborts when the exchange ends. It is created on demand, because that is costly and only requests
+   * forwarded to another cluster need it.
+   */
   get signal(): AbortSignal {
     return this.hasEnded ? AbortSignal.abort('ended') : (this.controller ??= new AbortController()).signal;
   }

@@ -27,7 +27,7 @@ const failedRow = (error: ErrorReport, position?: number): Row => ({
 });
 
 export interface ExecResponseOptions {
-  /** Commands of the request. */
+  /** The number of commands in the request. */
   readonly count: number;
   /** The commands that are not sent because they are invalid, by index. */
   readonly invalid: ReadonlyMap<number, ErrorReport>;
@@ -40,7 +40,7 @@ export interface ExecResponseOptions {
 
 /**
  * The response to `/v1/exec`, encoded as the results arrive. When it is too large, further commands are not run. The
- * row of a command that ran is never dropped.
+ * response has one row per command, and the row of a command that ran is never dropped.
  */
 export class ExecResponse {
   private readonly options: ExecResponseOptions;
@@ -91,8 +91,8 @@ export class ExecResponse {
   };
 
   /**
-   * `notRun` is the error of each command without a result. Apart from 504, an error status means that none took
-   * effect.
+   * Completes the response. Each command without a result gets the error `notRun`. An HTTP error status other than 504
+   * means that no command took effect.
    */
   finish(notRun: ErrorReport | null): Answer {
     const missing = this.options.count - this.rows - this.invalid.size;
@@ -104,7 +104,7 @@ export class ExecResponse {
     return { status: this.failures < this.rows ? 207 : statusOf(decisive), chunks, ...(retry && { headers: retry }) };
   }
 
-  /** Puts the rows of invalid commands in their places between these. */
+  /** Appends result rows, and inserts the error rows of invalid commands at their original indexes. */
   private append(rows: readonly Row[]): void {
     let text = '';
     const write = ({ json, error }: Row): void => {

@@ -74,7 +74,10 @@ function* commandsOf(body: Buffer): Steps<Result<readonly unknown[], Answer>> {
 
 const tooManyOffsets = `with the offsets of its time zones, the body has more than ${encodedBytesMax} bytes; split it into several requests`;
 
-/** Encodes everything first, so that the parsed body is garbage while the commands run. */
+/**
+ * Parses the body and encodes all its commands up front, so that the parsed JSON can be garbage-collected while they
+ * run.
+ */
 function* planOf(
   body: Buffer,
   header: string | undefined,
@@ -121,9 +124,15 @@ function* planOf(
 }
 
 interface Claimed {
-  /** False if the cluster has no claims, or the key was first used before it had. */
+  /**
+   * Whether `ClaimKey` has reserved the idempotency key. False if the cluster does not support that command, or if the
+   * key was first used before it did.
+   */
   readonly isClaimed: boolean;
-  /** The claims for tenants that the request may be about to create. */
+  /**
+   * The `ClaimKey` commands that failed because their tenant does not exist. The request itself may be about to create
+   * it.
+   */
   readonly pending: readonly EncodedCommand[];
 }
 
@@ -158,7 +167,8 @@ async function claim(claims: readonly EncodedCommand[], options: ExecOptions): P
     // The primary does not know ClaimKey: the protocol upgrade that seemed imminent has not happened.
     else if (result.error.code === 'InvalidCommand') isClaimed = false;
     else if (result.error.code === 'TenantNotFound') pending.push(claims[i] as EncodedCommand);
-    // A token that may not claim a tenant's id may not write there either, and each command reports that itself.
+    // Ignore `PermissionDenied` here. A token that may not claim a key in a tenant may not write there either, so each
+    // of its commands reports the denial.
     else if (result.error.code !== 'PermissionDenied') return err(claimError(reportOf(result.error)));
   }
   return notRun === null ? ok({ isClaimed, pending }) : err(notRun);
@@ -179,7 +189,10 @@ async function run({ response, commands, claims, unclaimedFirst }: Plan, options
   return response.finish(notRun);
 }
 
-/** Commands go on without their caller: cancelling them would apply an arbitrary part of an array. */
+/**
+ * Serves `/v1/exec`. The commands keep running if the caller disconnects, because cancelling them would apply an
+ * arbitrary part of an array.
+ */
 export function* exec(body: Buffer, idempotencyKey: string | undefined, options: ExecOptions): Steps<Promise<Answer>> {
   const plan = yield* planOf(body, idempotencyKey, options);
   return plan.ok ? run(plan.value, options) : Promise.resolve(plan.error);

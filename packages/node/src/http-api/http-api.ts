@@ -190,7 +190,7 @@ export class HttpApi {
     }
   }
 
-  /** Logs a bug. Returns its answer, or null if it is too late for one. */
+  /** Logs an unexpected error. Returns the 500 response, or null if the headers have already been sent. */
   private unexpected({ response }: Exchange, error: unknown): Answer | null {
     if (this.failures.shouldLog(String(error)))
       this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
@@ -261,7 +261,8 @@ export class HttpApi {
     const token = bearerToken(headers);
     const { visitors } = this.options;
     const address = token === undefined ? visitors.addressOf(request) : String(remoteAddressOf(socket));
-    // The serving replica checks the token again. This keeps callers without a valid one from taking any capacity.
+    // Check the token here, although the serving replica checks it again, so that callers without a valid one take no
+    // capacity.
     return andThen(this.callers.identify(token, address), (login) => {
       if (!login.ok) return login.error;
       const ownTenant = token === undefined ? visitors.defaultTenant : login.value?.caller.tenantId;
@@ -331,7 +332,9 @@ export class HttpApi {
     });
   }
 
-  /** A request counts until its calls have settled and its exchange has ended. */
+  /**
+   * Serves an admitted request. It counts against the limits until its calls have settled and its response has ended.
+   */
   private serveAdmitted(exchange: Exchange, admitted: Admitted): Awaitable<Answer | null> {
     const { share } = admitted;
     let reserved = 0;
@@ -384,7 +387,10 @@ export class HttpApi {
     if (isCovered) nameEndpoints(response, this.options.fleet.movedError(tenantId));
   }
 
-  /** Notes a tenant of a request. The first decides whether the request counts as one for another cluster. */
+  /**
+   * Records that a request addresses this tenant. If its first tenant has moved away, the request counts against the
+   * limit on requests to that tenant's cluster. Returns the refusal if that limit is reached, or null.
+   */
   private reach(exchange: Exchange, { tenants }: Admitted, tenantId: number): ErrorReport | null {
     const moved = tenants.size === 0 ? this.options.fleet.movedError(tenantId) : undefined;
     tenants.add(tenantId);
@@ -430,7 +436,7 @@ export class HttpApi {
     });
   }
 
-  /** Null means that a handler or another cluster has responded. */
+  /** Sends the answer. A null answer means that a route's handler or another cluster has already responded. */
   private send(exchange: Exchange, answer: Answer | null): void {
     const { request, response, hasEnded, resize } = exchange;
     if (answer === null || hasEnded) return resize(0);

@@ -16,9 +16,10 @@ import { largeLengthOf } from './large-json.ts';
 import { commandsMax } from '../callers/http-limits.ts';
 import { sizeProblem } from './read-body.ts';
 
-// A single command takes the `Idempotency-Key` as its id. For an array, a ClaimKey with a fingerprint of the whole body
-// takes it first, and the commands have the ids KEY#0, KEY#1 and so on. So every other body meets the key before it
-// runs. Before protocol version 3 there is no claim, and the first command of an array takes the key itself.
+// A single command uses the `Idempotency-Key` as its idempotency id. For an array, a `ClaimKey` command first reserves
+// the key with a fingerprint of the whole body, and the commands get the ids KEY#0, KEY#1 and so on. Reusing the key
+// with a different body is thus refused before any command runs. Before protocol version 3 there is no `ClaimKey`, and
+// the first command of an array uses the key itself.
 
 export const keyLengthMax = idempotencyIdBytesMax - `#${commandsMax - 1}`.length;
 
@@ -41,7 +42,10 @@ const takesId = (command: unknown): command is Readonly<Record<string, unknown>>
 export const withId = (command: unknown, idempotencyId: string): unknown =>
   takesId(command) ? { idempotencyId, ...command } : command;
 
-/** Makes the order of members irrelevant, as it is for a single command. */
+/**
+ * A `JSON.stringify` replacer that sorts object members, so that their order does not affect an array's fingerprint. It
+ * does not affect that of a single command either.
+ */
 const sortMembers = (_: string, value: unknown): unknown =>
   isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
 
@@ -80,7 +84,10 @@ function* hashJson(hash: Hash, value: unknown): Steps {
   hash.update(text + (isList ? ']' : '}'));
 }
 
-/** The tenant that remembers a command's id, or 0. The command need not be valid. */
+/**
+ * The tenant that stores the command's idempotency id (0 for a cluster-wide command), as a list of one. Empty if the
+ * command takes no id or names no valid tenant. The command need not be valid.
+ */
 function tenantOf(command: unknown): readonly number[] {
   if (!takesId(command)) return [];
   const isKnown = commandTypes.some((type) => type === command['type']);
@@ -88,7 +95,10 @@ function tenantOf(command: unknown): readonly number[] {
   return isNatural(tenantId) ? [tenantId] : [];
 }
 
-/** One claim for each tenant of an array, because each tenant has its own ids. */
+/**
+ * Builds one `ClaimKey` command for each tenant that the commands address, because each tenant stores its own
+ * idempotency ids.
+ */
 export function* claimsOf(key: string, commands: readonly unknown[]): Steps<readonly CommandInput[]> {
   const hash = createHash('sha256').update('[');
   for (const [i, command] of commands.entries()) {

@@ -7,7 +7,7 @@ import type { Steps } from '../network/client/input-scheduler.ts';
 
 /** Characters that are parsed at once, roughly. The costliest content takes a few milliseconds. */
 const pieceLengthDefault = 8_192;
-/** Lists and objects within each other, as `parseJson` allows them. */
+/** The maximum nesting depth of lists and objects, which equals that of `parseJson`. */
 const depthMax = 2 * nestingMax + 1;
 
 const [quote, backslash, comma, colon, letterU] = [0x22, 0x5c, 0x2c, 0x3a, 0x75];
@@ -15,7 +15,7 @@ const [openList, closeList, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];
 
 type Container = unknown[] | Record<string, unknown>;
 
-/** Counts of what a text holds. */
+/** Measurements of the JSON text of a list or object. */
 interface Size {
   readonly length: number;
   readonly commas: number;
@@ -29,7 +29,10 @@ const sizes = new WeakMap<object, Size>();
 const sizeOf = (value: unknown): Size | undefined =>
   typeof value === 'object' && value !== null ? sizes.get(value) : undefined;
 
-/** The length of a parsed value's text if it is a list or object of more than one piece, and otherwise 0. */
+/**
+ * The length of a value's JSON text, if it is a list or object so large that it was parsed in several steps. Otherwise
+ * 0.
+ */
 export const largeLengthOf = (value: unknown): number => sizeOf(value)?.length ?? 0;
 
 /** A lower bound on the number of values within a parsed value. */
@@ -49,7 +52,10 @@ interface Open {
   /** Where the members that are not parsed yet start. */
   runStart: number;
   memberStart: number;
-  /** The run follows a member that was parsed by itself, so it must be blank up to the next comma. */
+  /**
+   * Whether the text from `runStart` directly follows a large member that was parsed separately. Only white space may
+   * then come before the next comma.
+   */
   followsLarge: boolean;
 }
 
@@ -149,7 +155,7 @@ class PieceParser {
     const parent = this.open.at(-1);
     const length = this.at + 1 - open.start;
     if (open.isList !== isList) return this.unexpected();
-    // A small value stays in its parent's run.
+    // Do not parse a small list or object separately. It is parsed later, together with its neighbours in the parent.
     if (parent !== undefined && open.built === null && length < this.pieceLength) return;
     this.parseRun(open, this.at);
     if (open.built === null) return;
@@ -177,7 +183,8 @@ class PieceParser {
 
 /** `parseJson` in steps. */
 export function* parseJsonInSteps(text: string, pieceLength = pieceLengthDefault): Steps<Result<unknown, string>> {
-  // Any other text is a single value, or invalid from its start.
+  // Parse the text in one step if it is short, or if it does not start a list or object. It is then a scalar, or fails
+  // at once.
   if (text.length <= pieceLength || !/^[ \t\r\n]*[[{]/.test(text)) return parseJson(text);
   const parser = new PieceParser(text, pieceLength);
   for (;;) {

@@ -32,7 +32,8 @@ export interface QueryOptions {
 }
 
 /**
- * `POST /v1/query`. The steps end when the query has been validated and encoded, so the parsed body is garbage then.
+ * Serves `POST /v1/query`. The generator ends once the query is validated and encoded, so the parsed body can be
+ * garbage-collected while the query runs.
  */
 export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answer>> {
   const parsed = yield* parseBody(body, false);

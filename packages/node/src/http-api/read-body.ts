@@ -23,8 +23,9 @@ export const tooLarge = (bytesMax = bodyBytesMax): Answer =>
   refusal(413, 'RequestTooLarge', `the body is larger than ${bytesMax} bytes; split it into several requests`);
 
 /**
- * Why the headers rule out the body, or null. A web page can send a JSON type only after a CORS preflight, so a form on
- * another site is refused even if its browser sends no `Origin`.
+ * Returns a refusal if the headers do not describe an acceptable JSON body, or null. Requiring a JSON content type also
+ * blocks cross-site forms, even without an `Origin` header, because a page can send that type only after a CORS
+ * preflight.
  */
 export function bodyProblem({ headers }: HttpRequest): Answer | null {
   const unsupported = (message: string): Answer => refusal(415, 'WrongUsage', message);
@@ -47,7 +48,9 @@ const silent = (): Answer => ({
 
 type Chunk = Result<Buffer | undefined, Answer>;
 
-/** Null if more is to come. */
+/**
+ * Reads the part of the body that has already arrived. Returns null if nothing is available yet but more is to come.
+ */
 function arrivedChunk(request: HttpRequest): Chunk | null {
   if (request.socket.destroyed) return malformed('the connection closed before the end of the body');
   const chunk = request.read() as Buffer | null;
@@ -81,8 +84,8 @@ export function readChunk(request: HttpRequest): Promise<Chunk> {
 type Body = Result<Buffer, Answer>;
 
 /**
- * `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is
- * discarded. Returns a promise only if it has to wait.
+ * Reads the whole body. `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal,
+ * the rest of the body is discarded. Returns a promise only if it has to wait.
  */
 export function readBody(
   request: HttpRequest,

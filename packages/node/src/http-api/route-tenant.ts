@@ -10,9 +10,9 @@ const overridden =
 const throttle = new LogThrottle();
 
 /**
- * The tenant that a route's request names, or else `fallback`. A proxy sets the header for each host name, and handlers
- * build links from that name. A parameter that overrode the header would therefore send one tenant's links to the host
- * of another.
+ * Returns the tenant that a route's request names in its `Kimberlite-Tenant` header or `tenantId` parameter, or else
+ * `fallback`. A parameter that contradicts the header is unsafe: a proxy sets the header by host name, and handlers
+ * build links from that name, so one tenant's links would point to the host of another.
  */
 export function routeTenant(
   { parameter, headers }: { readonly parameter: string | null; readonly headers: IncomingHttpHeaders },

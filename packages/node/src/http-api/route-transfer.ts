@@ -131,8 +131,8 @@ export class RouteTransfer implements RouteCaller {
   }
 
   /**
-   * Counts received bytes, since the handler may keep what it reads. Bytes above the usual limit are not reserved here,
-   * because `RouteMemory` has charged for them.
+   * Charges received body bytes to the caller's quota, because the handler may keep them. Returns a refusal or null.
+   * Bytes beyond `bodyBytesMax` are not charged here, because `RouteMemory` has already charged for them.
    */
   private count(bytes: number): Answer | null {
     this.receivedBytes += bytes;

@@ -47,8 +47,8 @@ function urlOf({ url = '', headers, socket }: HttpRequest): URL | null {
 }
 
 /**
- * The URL, its origin if links may point there, and the headers that the caller has sent, also if another cluster has
- * forwarded them.
+ * Returns the URL and the headers as the original caller sent them, even if another cluster has forwarded the request.
+ * `origin` is set only if the URL's origin is a configured one, from which handlers may safely build links.
  */
 function asSent(
   request: HttpRequest,
@@ -118,7 +118,8 @@ function checkOrigin(
   if (problem?.header === 'origin' && wanted === undefined && url && found && isCallback(url, found.route)) return null;
   if (problem !== null && (problem.header === 'host' || (origins !== '*' && !origins.includes(String(origin)))))
     return refusal(403, 'PermissionDenied', problem.message);
-  // A preflight has no token, so only a public route can answer it.
+  // A route with `origins: '*'` handles CORS itself. It gets the preflight only if it is public, because a preflight
+  // carries no token.
   if (found?.route.origins === '*' && origins === '*' && (wanted === undefined || found.route.public === true))
     return null;
   response.setHeader('vary', 'origin');

@@ -11,7 +11,7 @@ import type { Site } from '../site/site.ts';
 import type { Exchange } from './exchange.ts';
 import type { HttpResponse } from '../network/client/simple-response.ts';
 
-/** Bytes that a download holds in memory, and encrypts in one turn. */
+/** The size of the parts in which a file is sent. A download holds one in memory, and encrypts it without yielding. */
 const partBytes = 65_536;
 
 export interface SiteOptions {
@@ -42,8 +42,8 @@ export class SiteTransfer {
   }
 
   /**
-   * Resolves with null once it has sent a file, or the caller has left. `isGuarded` tells whether a route comes before
-   * a path's file.
+   * Sends the requested file. Resolves with null once it is sent or the caller has left, and otherwise with the answer
+   * to send instead. `isGuarded` tells whether a route takes precedence over the file at a path.
    */
   async run(
     { pathname, search }: URL,
@@ -54,13 +54,14 @@ export class SiteTransfer {
     const { site, budget } = this.options;
     const name = nameOfPath(pathname);
     if (name === null) return notInSite;
-    // A pipelined request takes nothing until the responses before it are sent.
+    // For a pipelined request, wait until the earlier responses are sent before opening a file or taking memory.
     if (response.socket === null) await this.until((done) => response.on('socket', done));
     budget.downloading(request.socket);
     let file = await site.find(name, this.isOpen);
     const proper = file && properPath(pathname, name, file.name);
     if (proper !== null) {
-      // Redirect to the proper path unless a route guards it, because that would reveal that the file exists.
+      // Redirect to the file's canonical path, unless a route takes precedence there. The redirect would then reveal
+      // that the hidden file exists.
       if (proper === `${pathname}/` || !isGuarded(proper))
         return { status: 307, chunks: [], headers: { location: proper + search } };
       file = null;

@@ -9,7 +9,8 @@ import type { Pair } from './certificate-record.ts';
 import { retryAfterMsOf } from './order-schedule.ts';
 import type { OrderInput, OrderStep } from './order-thread.ts';
 
-// The thread that makes one attempt at an order. The node ends it at a deadline, and decides when to try again.
+// The worker thread that makes one attempt to order a certificate from an ACME CA. The node ends it at a deadline, and
+// decides when to try again.
 
 const requestTimeoutMs = 30_000;
 /** The size limit of the CA's responses, far above that of a chain of certificates. */

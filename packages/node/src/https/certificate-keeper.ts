@@ -19,7 +19,10 @@ export type RenewAnswer =
   | { readonly ok: false; readonly reason: string; readonly again: boolean };
 
 const tickMs = 500;
-/** How long a due order waits for a missing member. It may only be restarting, and the CA might dial it. */
+/**
+ * How long a certificate order is postponed while a member is unreachable. The member may only be restarting, and
+ * validation would fail if the CA dialled its address.
+ */
 const absenceMs = 20_000;
 const attemptTimeoutMs = 300_000;
 
@@ -44,7 +47,7 @@ export class CertificateKeeper {
     this.shared = new SharedRecords(options);
   }
 
-  /** Call it once the log is open. */
+  /** Starts the periodic check for a due order. Call it once the replica's log is open. */
   start(): void {
     this.reachedAllAtMs = performance.now();
     this.timer = setInterval(() => this.tick(), tickMs).unref();
@@ -60,7 +63,7 @@ export class CertificateKeeper {
     return certificateToServe(this.shared.records, this.options.subject, Date.now());
   }
 
-  /** The same object until the certificate changes. */
+  /** The TLS options with the current certificate. It returns the same object until the certificate changes. */
   secureContext(): SecureContextOptions | undefined {
     const served = this.served();
     if (served !== null && served.cert !== this.context?.cert)
@@ -161,7 +164,10 @@ export class CertificateKeeper {
     this.running = null;
   }
 
-  /** The record for the primary of this view to change. All names share one account with a CA. */
+  /**
+   * Returns the certificate record that the primary of `view` is to update, creating it if necessary. A new record
+   * reuses the account key of any other record for the same CA.
+   */
   private recordIn(view: number): CertificateRecord {
     const { subject } = this.options;
     const { own, records } = this.shared;

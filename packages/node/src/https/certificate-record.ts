@@ -2,7 +2,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { z } from 'zod';
 
-// Records hold private keys, so they are no part of the replicated state, which tokens and backups can read.
+// Certificate records contain private keys. They are therefore kept outside the replicated state, which clients can
+// query and which goes into backups.
 
 /** The most records that are kept, which is enough to return to an earlier domain or CA without a new order. */
 export const recordsMax = 8;
@@ -29,7 +30,7 @@ export function readCertificate({ cert, key }: Pair): Certificate | null {
   }
 }
 
-/** Milliseconds, few enough that the sum of two is still a date. */
+/** A time or duration in milliseconds. The limit keeps the sum of two within the range of `Date`. */
 const milliseconds = z.int().min(0).max(1e15);
 
 const orderSchema = z.object({
@@ -49,16 +50,22 @@ const recordSchema = z.object({
   revision: z.int(),
   accountKey: z.string(),
   certificate: pairSchema.transform(readCertificate).nullable(),
-  /** The next attempt continues this order, so that an interruption does not cost a certificate. */
+  /**
+   * The unfinished ACME order, if any. The next attempt resumes it, so that an interruption does not waste one of the
+   * CA's rate-limited certificates.
+   */
   order: orderSchema.nullable(),
   /** Attempts since the last success. Each is counted before it starts, so that a crash loop backs off too. */
   attempts: z.int().min(0),
-  /** The last step of the last attempt. */
+  /** When the latest attempt last saved a step, in milliseconds since 1970. */
   attemptAtMs: milliseconds,
   /** How long after `attemptAtMs` the CA wants no request. */
   retryAfterMs: milliseconds,
   problem: z.string().nullable(),
-  /** The latest validations that are not known to have succeeded. */
+  /**
+   * The times of recent domain validations that are not known to have succeeded. They count towards the CA's limit on
+   * failures.
+   */
   validationsAtMs: z.array(milliseconds),
   issuedAtMs: z.array(milliseconds),
   /** An operator's request for a renewal. Only a `new` one skips the backoff. */
@@ -89,7 +96,10 @@ export const newRecord = ({ directory, names }: Subject, accountKey: string): Ce
   request: null,
 });
 
-/** Leaves out what is malformed, because another member has it or the CA can issue it again. */
+/**
+ * Parses a list of records and skips malformed ones. That is safe, because another member has a copy, or the CA can
+ * issue a new certificate.
+ */
 export const parseRecords = (value: unknown): readonly CertificateRecord[] =>
   Array.isArray(value) ? value.slice(0, recordsMax).flatMap((each) => recordSchema.safeParse(each).data ?? []) : [];
 
@@ -110,8 +120,8 @@ export function mergeRecords(records: readonly CertificateRecord[], wanted: Subj
 }
 
 /**
- * After a change of the names or the CA, an earlier certificate serves the names that it covers until the new one
- * arrives.
+ * Chooses the certificate to present. After a change of `domains` or of the CA, an earlier certificate keeps serving
+ * the names that it covers until the new one is issued.
  */
 export function certificateToServe(
   records: readonly CertificateRecord[],

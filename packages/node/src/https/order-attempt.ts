@@ -21,7 +21,7 @@ export const noMajority = 'most voters cannot save the order; check that they ru
 export class OrderAttempt {
   private readonly shared: SharedRecords;
   private record: CertificateRecord;
-  /** The earlier failures, without this attempt's validation. */
+  /** The times of the validations that had failed before this attempt began. */
   private readonly failuresAtMs: number[];
 
   constructor(shared: SharedRecords, record: CertificateRecord) {
@@ -82,7 +82,10 @@ export class OrderAttempt {
     return problem;
   }
 
-  /** False without a majority, or once a later primary has written the record. */
+  /**
+   * Applies `change` to the record and replicates it. Resolves with false if no majority has saved it, or if a later
+   * primary has written the record.
+   */
   private async save(change: Partial<CertificateRecord>): Promise<boolean> {
     const isNewest = (): boolean => compareVersions(this.shared.own ?? this.record, this.record) <= 0;
     if (!isNewest()) return false;

@@ -23,9 +23,9 @@ export const failedValidationsPerHour = 5;
 export const certificatesPerWeek = 5;
 
 /**
- * The pause after so many attempts in a row. A CA dials only one of a name's addresses, so with a host down a
- * validation fails by chance, and is worth repeating soon. Let's Encrypt blocks a name after 1,152 failures in a row,
- * and forgives one a day.
+ * The pause before the next attempt, by the number of consecutive failures. A CA dials only one of a name's addresses,
+ * so with a host down a validation fails by chance, and is worth repeating soon. Let's Encrypt blocks a name after
+ * 1,152 failures in a row, and forgives one a day.
  */
 const pauses: readonly (readonly [attemptsMax: number, pauseMs: number])[] = [
   [1, 5000],
@@ -46,7 +46,10 @@ export const warningAtMs = ({ fromMs, toMs }: Certificate): number => Math.round
  */
 const isPlausible = (atMs: number, nowMs: number): boolean => atMs < nowMs + dayMs;
 
-/** When fewer than `count` of the times lie within the last `windowMs`. */
+/**
+ * The earliest time at which fewer than `count` of `times` lie within the preceding `windowMs`, so that a rate limit
+ * allows one more.
+ */
 function freeAtMs(times: readonly number[], count: number, windowMs: number, nowMs: number): number {
   const oldest = times.filter((atMs) => isPlausible(atMs, nowMs)).sort((a, b) => b - a)[count - 1];
   return oldest === undefined ? 0 : oldest + windowMs;

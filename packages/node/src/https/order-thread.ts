@@ -6,13 +6,16 @@ import type { OpenOrder, Pair, Subject } from './certificate-record.ts';
 export interface OrderInput extends Subject {
   readonly accountKey: string;
   readonly email: string | undefined;
-  /** The file of the CAs to trust for the directory. */
+  /** The path of a PEM file with the CAs to trust when connecting to the ACME server. */
   readonly caPath: string | undefined;
   readonly order: OpenOrder | null;
 }
 
 export type OrderStep =
-  /** The CA validates and issues only after this step has been handled. */
+  /**
+   * The order has been created. The worker asks the CA to validate and issue only after the consumer has handled this
+   * step.
+   */
   | { readonly type: 'opened'; readonly order: OpenOrder }
   | { readonly type: 'issued'; readonly pair: Pair }
   | { readonly type: 'failed'; readonly problem: string; readonly retryAfterMs: number };

@@ -21,7 +21,7 @@ export interface PublicPortsOptions extends HttpIntakeOptions {
 }
 
 const challengePath = '/.well-known/acme-challenge/';
-/** A connection to the HTTP port carries one small exchange. */
+/** How long a connection to the plain HTTP port may last. It carries only an ACME challenge or a redirect. */
 const httpConnectionMs = 5000;
 const reopenMs = { notReady: 25, failed: 5000 } as const;
 
@@ -50,7 +50,7 @@ export class PublicPorts {
 
   constructor(options: PublicPortsOptions) {
     this.options = options;
-    // The options that an HTTP server gives its own sockets.
+    // Use the same socket options as `http.Server`, because the client port's HTTP server takes over these connections.
     this.https = createTcpServer({ allowHalfOpen: true, noDelay: true }, options.accept);
     this.http = createServer(upgradeServerOptions, (request, response) => this.answer(request, response));
     void new HttpIntake(this.http, options);
@@ -62,8 +62,8 @@ export class PublicPorts {
   }
 
   /**
-   * Rejects with a `ListenError`. A browser tries another node only if this one refuses its connection, so the HTTPS
-   * port closes again until the node is ready.
+   * Opens both ports, or rejects with a `ListenError`. If the node is not ready, the HTTPS port is closed again until
+   * it is, because a browser tries another node only if its connection is refused.
    */
   async listen(): Promise<void> {
     for (const key of ['https', 'http'] as const) await listenOn(this[key], this.options.addresses[key], key);
@@ -73,8 +73,8 @@ export class PublicPorts {
   }
 
   /**
-   * Refuses new connections at once, so that browsers try another address. Resolves when the client port has ended the
-   * others.
+   * Refuses new connections at once, so that browsers try another address. Resolves when the client port has closed the
+   * existing HTTPS connections.
    */
   close(): Promise<void> {
     this.isClosed = true;

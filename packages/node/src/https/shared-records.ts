@@ -18,7 +18,10 @@ export interface SharedRecordsOptions {
   readonly voters: () => readonly number[];
   /** Whether each other member is connected. */
   readonly connections: () => ReadonlyMap<number, boolean>;
-  /** Resolves to what that member's `answer` returns, or to null. Never rejects. */
+  /**
+   * Sends records to a member. Resolves with the result of that member's `SharedRecords.answer`, or with null on
+   * failure. Never rejects.
+   */
   readonly send: (member: number, records: readonly CertificateRecord[]) => Promise<unknown>;
   readonly logger: Logger;
 }
@@ -32,11 +35,11 @@ const retryMs = 10_000;
 
 /** This node's copy of the certificate records, which it keeps on disk and equal to the other members'. */
 export class SharedRecords {
-  /** Replaced only when it changes. */
+  /** The current records. The array is replaced only when its content changes, so it can be compared by identity. */
   records: readonly CertificateRecord[];
   private readonly options: SharedRecordsOptions;
   private readonly file: SavedFile;
-  /** What each member has confirmed. */
+  /** For each member, the `records` array that it has last confirmed saving. */
   private readonly confirmed = new Map<number, readonly CertificateRecord[]>();
   private readonly retryAtMs = new Map<number, number>();
   private isClosed = false;

@@ -1,19 +1,25 @@
 import { randomUUID } from 'node:crypto';
 import type { LogsBatch, OutputCursor, OutputEntry } from '@kimberlite/wire';
 
-/** UTF-16 units: of one entry's text, of the entries that a node keeps, and of one batch. */
+/**
+ * Length limits in UTF-16 units: for one entry's text, for all entries that a node keeps, and for one batch that it
+ * sends.
+ */
 export const outputLengthMax = { entry: 16_384, kept: 4_194_304, batch: 131_072 } as const;
-/** What an entry counts for. The constant covers its other fields, and so bounds the number of entries. */
+/**
+ * An entry's size for the limits in `outputLengthMax`. The constant stands for its other fields, and so also bounds the
+ * number of entries.
+ */
 export const costOfText = (text: string): number => text.length + 256;
 
-/** Entries that a page receives at once. */
+/** The most entries that the dashboard receives in one batch. */
 const tailEntriesMax = 200;
 
 export type { OutputCursor, OutputEntry };
 
 export interface OutputBatch {
   readonly entries: readonly OutputEntry[];
-  /** The entries before these that the node no longer has. */
+  /** How many entries the reader has missed before this batch, because the node had already discarded them. */
   readonly skipped: number;
   readonly hasMore: boolean;
   readonly cursor: OutputCursor;
@@ -40,7 +46,10 @@ export function tapOutput(tap: (stream: 'stdout' | 'stderr', text: string) => vo
   }
 }
 
-/** The latest output of a node's handlers. Readers bring their cursors, so a slow one holds no memory. */
+/**
+ * A bounded buffer of the latest output of a node's handlers. Each reader keeps its own cursor, so a slow reader costs
+ * the node no memory.
+ */
 export class HandlerOutput {
   private readonly run = randomUUID();
   private readonly entries = new Map<number, OutputEntry>();

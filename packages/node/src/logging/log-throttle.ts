@@ -10,7 +10,7 @@ const lineLengthMin = 256;
  * Bounds one kind of log line, so that an untrusted caller cannot fill the disk by repeating or by varying a message.
  */
 export class LogThrottle {
-  /** Oldest first. */
+  /** When each recent message was logged, oldest first. */
   private readonly atMs = new Map<string, number>();
   private length = 0;
 

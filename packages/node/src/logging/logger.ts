@@ -34,7 +34,10 @@ export class NodeLogger implements Logger {
 
 export const createLogger = (options: LoggerOptions): Logger => new NodeLogger(options);
 
-/** After a membership change, `view` is too long to read, so a line also gives its two parts. */
+/**
+ * Adds `epoch` and `viewInEpoch` to a log line's fields. After a membership change, `view` packs both into one number
+ * that is too long to read.
+ */
 function withViewParts(fields: Record<string, unknown>): Record<string, unknown> {
   const { view, epoch } = fields;
   if (typeof view !== 'number' || epochOf(view) === 0) return fields;
@@ -60,7 +63,10 @@ function createPino({ level, replica, position, to }: LoggerOptions): Pino {
   return pino(settings, to ?? openLogStream(2));
 }
 
-/** How many 100 ms waits a slow reader may cause, until it has caught up. */
+/**
+ * How often logging may block for 100 ms because the log's pipe is full. The count resets once the reader has caught
+ * up.
+ */
 const waitsMax = 2;
 /** Bytes buffered for a stalled reader or a full disk. Later lines are dropped. */
 const unreadBytesMax = 1_048_576;

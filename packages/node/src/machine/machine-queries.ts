@@ -4,10 +4,16 @@ import { withoutExits } from '../containment/exit-traps.ts';
 import type { Refusals } from '../containment/refusals.ts';
 import type { LoadedMachine } from './load-machine.ts';
 
-/** A query has no time limit. One that has computed for this long counts as the cause if the process ends. */
+/**
+ * A custom state machine's query has no time limit. But if the process dies after a query has run for this long, that
+ * query is recorded as the cause.
+ */
 const stuckMs = 5_000;
 
-/** Makes a machine's queries run under their own names, so that one in which the node has died is refused. */
+/**
+ * Attributes each run of a custom state machine's query to that query's name, so that a query which has crashed the
+ * node can be refused afterwards.
+ */
 export function withWatchedQueries({ machine, guard, code }: LoadedMachine, refusals: Refusals): Program {
   const names = new Set(versionsOf(machine).flatMap(({ queries = {} }) => Object.keys(queries)));
   const owners = new Map([...names].map((name) => [name, new Owner('the machine', name)]));

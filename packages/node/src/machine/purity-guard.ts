@@ -4,16 +4,18 @@ import { Owner, runAs } from '../containment/application-code.ts';
 import { isContained } from '../containment/contain-application.ts';
 import { type Replace, trapExits } from '../containment/exit-traps.ts';
 
-// The guard is active wherever a machine runs, not only in `dev`. A command that one process rejects and another
-// accepts would make replicas and replays differ.
+// The purity guard makes clocks, randomness and timers throw inside a custom state machine. It is active in every
+// process, not only in `kimberlite dev`, because a command that one process rejects and another accepts would make
+// replicas and replays differ.
 
-/** Owns whatever a machine's commands leave behind. */
+/** The task to which promises and callbacks that a machine's commands create are attributed. */
 const { task } = new Owner('the machine');
 
 let isGuarding = false;
 let isInstalled = false;
 /**
- * The first violation under the current guard. The machine may catch it, or an async function turn it into a rejection.
+ * The first violation under the current guard. It is rethrown at the end, because the machine may catch it, or an async
+ * function may turn it into a rejection.
  */
 let violation: Error | null = null;
 
@@ -73,7 +75,10 @@ function setTraps(replace: Replace): void {
   syncBuiltinESMExports();
 }
 
-/** Call it before importing a machine, so that the module cannot keep a reference to an original function. */
+/**
+ * Permanently wraps the nondeterministic globals so that they throw inside `guard`. Call it before importing a machine,
+ * so that the module cannot keep a reference to an original function.
+ */
 export function installPurityGuard(): void {
   if (isInstalled) return;
   isInstalled = true;

@@ -17,7 +17,10 @@ function changesBetween(before: CodeVersions, now: CodeVersions): string {
   return changed.map((key) => `${names[key]} was ${before[key]} and is ${now[key]}`).join('; ');
 }
 
-/** Describes what differs, and which code has changed since the mark was made. */
+/**
+ * Describes how a replay differs from a mark (the hashes recorded after an op), and which code has changed since that
+ * mark.
+ */
 export function describeMismatch(
   { mark, differs }: ReplayMismatch,
   marks: readonly RecordedMark[],
@@ -32,7 +35,7 @@ export function describeMismatch(
   return `Machine "${machine.name}" would change the past: replaying the log up to op ${mark.op} gives ${what} than it first did. ${cause}.`;
 }
 
-/** The message of a node that refuses its module. */
+/** The error message with which a node refuses a state machine module that replays the log differently. */
 export function explainMismatch(
   mismatch: ReplayMismatch,
   marks: readonly RecordedMark[],
@@ -55,8 +58,9 @@ export interface ReplayCheck {
 }
 
 /**
- * Replays the log as the replica is about to, but writes nothing. Rejects with a `StartError` if that does not
- * reproduce the marks. Damage is left to the replica, which may repair it, and which compares the marks again.
+ * Replays the log without writing anything, before the replica starts. Rejects with a `StartError` if the replay does
+ * not reproduce the recorded state hashes (`marks`). A damaged log is no error here: the replica may repair it, and
+ * then compares the hashes itself.
  */
 export async function checkReplay({ directory, disk, machine, marks, logger }: ReplayCheck): Promise<void> {
   const inspect = { disk, hasher: nodeHasher, crc32: nodeCrc32 };

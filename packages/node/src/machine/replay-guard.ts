@@ -8,7 +8,10 @@ import { checkReplay, explainMismatch } from './replay-check.ts';
 import { readStateMarks, type RecordedMark } from './state-mark-file.ts';
 import { StateRecorder } from './state-recorder.ts';
 
-/** Keeps a node from running code that would change what its machine has acknowledged. */
+/**
+ * Keeps a node from running an edited state machine that would give other results for ops that it has already
+ * acknowledged. It records hashes of the state (marks), and compares them on replay.
+ */
 export class ReplayGuard {
   private readonly directory: DataDirectory;
   private readonly machine: LoadedMachine;
@@ -40,14 +43,17 @@ export class ReplayGuard {
     };
   }
 
-  /** Call it before the host starts. Rejects with a `StartError`, having written nothing. */
+  /**
+   * Replays the log and compares it with the recorded hashes. Call it before the host starts. On a mismatch it rejects
+   * with a `StartError`, having written nothing.
+   */
   async check(): Promise<void> {
     const { directory, machine, marks, logger } = this;
     // Skip the replay if the data belongs to another machine, because the host refuses that anyway.
     if (readMachineMarker(directory.path) !== machine.machine.name) return;
     const checked = checkReplay({ directory: directory.path, disk: directory.disk, machine, marks, logger });
-    // Stop waiting after a termination, which may have discarded the check's microtasks. That is safe: the check only
-    // reads, and the host compares the marks again.
+    // Stop waiting if the watchdog terminates an application callback, which may have discarded the check's microtasks.
+    // That is safe: the check only reads, and the host compares the marks again.
     await Promise.race([checked, nextTermination()]);
   }
 

@@ -17,9 +17,9 @@ import { nodeCrc32 } from '../platform/checksums.ts';
 import { StartError } from '../platform/start-error.ts';
 import { syncDirectory } from '../storage/machine-marker.ts';
 
-// The file has a line of fixed length for each slot: CRC, sequence, op, prepare id, state hash, sessions hash, and the
-// versions of the module, zod, Node and Kimberlite. Every mark is true by itself, so a lost or torn line only checks
-// less.
+// The file of marks. A mark records the state's hash after one op, so that a later replay can be checked. Each takes a
+// line of fixed length: CRC, sequence, op, prepare id, state hash, sessions hash, and the versions of the module, zod,
+// Node and Kimberlite. Marks are independent, so a lost or torn line only means one check fewer.
 
 export const stateMarksFile = 'state-marks';
 
@@ -29,12 +29,12 @@ const slotBytes = 256;
 const levels = 16;
 const slotsPerLevel = 8;
 const fileBytes = levels * slotsPerLevel * slotBytes;
-/** Characters of one version. All fields together fit a slot. */
+/** The most characters stored of each version string, so that a whole line fits in `slotBytes`. */
 const versionLengthMax = 20;
 
 /**
- * What a machine's behaviour depends on, as far as a node can tell. It names the cause of a mismatch, and decides
- * nothing.
+ * The versions of the code on which a state machine's behaviour depends. They serve only to explain a replay mismatch:
+ * a changed version alone is no error.
  */
 export interface CodeVersions {
   /** A hash of the module's file, without its imports. */
@@ -121,7 +121,7 @@ export class StateMarkFile {
     writeSync(this.descriptor, encodeMark(mark), slotOf(mark.sequence) * slotBytes, 'latin1');
   }
 
-  /** Durable when it returns. */
+  /** Erases all marks, and syncs the file before it returns. */
   clear(): void {
     writeSync(this.descriptor, Buffer.alloc(fileBytes), 0, fileBytes, 0);
     fdatasyncSync(this.descriptor);

@@ -9,13 +9,16 @@ import {
 } from '@kimberlite/vsr';
 import { type CodeVersions, type RecordedMark, StateMarkFile, stateMarksFile } from './state-mark-file.ts';
 
-/** The share of the time that marking may take. Beyond it, ops are acknowledged first and marked later. */
+/**
+ * The fraction of the node's time that recording state hashes (marking) may take. Beyond it, ops are acknowledged first
+ * and marked later.
+ */
 const timeShare = 0.02;
 /** The time that marking may take at once after a quiet period. */
 const creditMsMax = 250;
 /**
- * The most by which marking can overdraw its time. One slow mark, or a stall during it, thus suspends marking before
- * acknowledgement for at most `debtMsMax / timeShare`.
+ * The most by which marking can exceed its time budget. Ops are acknowledged unmarked until the debt is repaid, so this
+ * limits that period to `debtMsMax / timeShare` after one slow mark or a stall.
  */
 const debtMsMax = 200;
 /** The longest delay of a mark. */
@@ -35,8 +38,8 @@ export interface StateRecorderOptions<State> {
 }
 
 /**
- * Marks the state that the log leads to, so that the next start can tell whether its code still gives that state. It
- * marks a prepare while the log writes it, hence before the replica acknowledges it.
+ * Records hashes of the state (marks) as ops arrive, so that the next start can check that its code still reproduces
+ * them. It marks a prepare while the log is writing it, and so before the replica acknowledges it.
  */
 export class StateRecorder<State> {
   private readonly options: StateRecorderOptions<State>;
@@ -46,7 +49,10 @@ export class StateRecorder<State> {
   private file: StateMarkFile | undefined;
   private sequence: number;
   private lastId = '';
-  /** The head and the applied op at the last attempt. Another is useless until one of them changes. */
+  /**
+   * The ids of the log's head and of the applied op at the last attempt to record a mark. Another attempt is useless
+   * until one of them changes.
+   */
   private tried = { head: '', applied: '' };
   private healed: unknown = null;
   private hasMarks: boolean;
@@ -73,14 +79,15 @@ export class StateRecorder<State> {
     this.hasMarks = options.marks.length > 0;
   }
 
-  /** Call it after the replica has handled events. */
+  /** Schedules a new mark if one is due. Call it after the replica has handled events. */
   check(replica: ReplicaState<State>): void {
     if (this.isClosed) return;
     // Create the file at the boot, so that no op waits for it.
     if (this.replica === undefined) this.withFile(() => {});
     this.replica = replica;
     const { quarantine, dispute, healed } = replica.divergence;
-    // Compare the count of repairs too, because a short quarantine can begin and end between two calls.
+    // Discard the marks if the state may have diverged. Check `healed` too, which changes with each rebuild of the
+    // state, because a short quarantine can begin and end between two calls.
     if (quarantine !== null || dispute !== null || healed !== this.healed) this.discard();
     this.healed = healed;
     this.hasJoined ||= hearsOthers(replica) || replica.head > replica.recovery.foundHead;

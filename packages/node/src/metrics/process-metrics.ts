@@ -14,7 +14,10 @@ export function collectProcessMetrics(registry: Registry): void {
   }
 }
 
-/** The library reports the time between two samples, of which only the excess over the interval is lag. */
+/**
+ * Subtracts the sampling interval from an event-loop lag gauge. prom-client reports the whole time between two samples,
+ * but only the excess is lag.
+ */
 function excludeSampleInterval(gauge: Gauge): void {
   const read = gauge.get.bind(gauge);
   gauge.get = async () => {

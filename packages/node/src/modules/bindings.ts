@@ -15,8 +15,8 @@ interface Binding {
 }
 
 /**
- * The names of a package or a CommonJS file are `pending` until it has run. A `type` is missing, but may be a type's
- * name. A key that a JSON file lacks is `absent`.
+ * The result of looking up an exported name. `pending`: the package or CommonJS file has not run yet, so its names are
+ * unknown. `type`: there is no such value, but it may be a TypeScript type. `absent`: a JSON file lacks the key.
  */
 type Resolution = Binding | 'missing' | 'absent' | 'type' | 'ambiguous' | 'pending';
 
@@ -26,7 +26,7 @@ type Asked = Map<Bindings, Set<string>>;
 /** What a module offers to its importers. */
 export interface Bindings {
   resolve(name: string, asked: Asked): Resolution;
-  /** The names that it may export, with null if there may be more later. */
+  /** The names that the module may export. A null entry means that more may appear once a dependency has run. */
   names(seen: Set<Bindings>): readonly (string | null)[];
   namespace(): Namespace;
 }
@@ -68,8 +68,8 @@ export class FileBindings implements Bindings {
   private assignedNames: readonly string[] | undefined;
 
   /**
-   * `warnings` collects the imports that are undefined, where Node would refuse the module. Release 0.3.0 ran such
-   * modules.
+   * `warnings` collects the imports that are undefined, where Node would refuse the module. They are not errors here,
+   * because release 0.3.0 accepted such modules.
    */
   constructor(file: string, compiled: Compiled, warnings: Set<string>) {
     this.warnings = warnings;
@@ -88,7 +88,10 @@ export class FileBindings implements Bindings {
     return imports;
   }
 
-  /** Reading a variable throws only before its initialization, which an importer can meet only in a cycle. */
+  /**
+   * Wraps the getter of an import so that a read before the variable's initialization gives undefined and a warning,
+   * instead of throwing. That can happen only in an import cycle.
+   */
   private undefinedIfEarly(read: () => unknown, name: string, place: string): () => unknown {
     return () => {
       try {
@@ -156,7 +159,10 @@ export class FileBindings implements Bindings {
     return all.includes('type') || mayExportType(name) ? 'type' : 'missing';
   }
 
-  /** Unlike in Node, every member may be imported, and a file compiled from an ES module keeps its default export. */
+  /**
+   * Resolves an import from a CommonJS file. Unlike in Node.js, every member of `module.exports` may be imported, and a
+   * file compiled from an ES module keeps its default export.
+   */
   private resolveCommonJs(name: string): Resolution {
     if (!this.hasRun) return 'pending';
     const members: Namespace = Object(this.module.exports);
@@ -186,7 +192,10 @@ export class FileBindings implements Bindings {
     return Object.create(null, { __esModule: { value: true }, ...Object.getOwnPropertyDescriptors(this.namespace()) });
   }
 
-  /** Always the same object. In an import cycle, it gains the pending names later. */
+  /**
+   * Returns the module's namespace object, which is always the same one. In an import cycle, later calls add the names
+   * that were not yet known.
+   */
   namespace(): Namespace {
     const { members } = this;
     if (this.isComplete) return members;

@@ -1,12 +1,13 @@
 import { currentTask, type Resource, taskKey } from '../containment/application-code.ts';
 import type { Lifetime } from '../containment/lifetime.ts';
 
-// Releases may share a scheduler that has one timer for all its jobs. A release on trial that adds a job clears that
-// timer and starts another. If it is refused, the new timer stops, so the release in force must load again to get its
-// jobs back.
+// The active release and one that is being deployed may share a scheduler library with one timer for all jobs. When the
+// new release adds a job, the library clears that timer and starts another, which belongs to the new release. If the
+// deploy is refused, that timer is stopped, so the active release must be loaded again to get its jobs back.
 
 /**
- * Call it before a release loads, and its result afterwards. It sets `hasDisplacedWork` if the release is then refused.
+ * Watches for timers that a release clears while it loads. Call it before the load, and call the returned function
+ * afterwards. If the release cleared another's timer and is then refused, `lifetime.hasDisplacedWork` is set.
  */
 export function watchClearedTimers(lifetime: Lifetime): () => void {
   let hasCleared = false;

@@ -15,7 +15,10 @@ export interface Compiled {
   /** The static imports, in order. They must run before the body does. */
   readonly specifiers: readonly string[];
   readonly links: Links;
-  /** Whether the file may export a type of this name. That of a JavaScript file may be declared elsewhere. */
+  /**
+   * Whether the file may export a type of this name. A JavaScript file always may, because its types can be declared in
+   * a separate file.
+   */
   readonly mayExportType: (name: string) => boolean;
 }
 

@@ -32,7 +32,7 @@ export interface Import {
   /** Null for the namespace. */
   readonly name: string | null;
   readonly line: number;
-  /** A TypeScript file only passes the name on, so it need not exist at run time. */
+  /** True if a TypeScript file only re-exports the name. It may then be a type, and need not exist at run time. */
   readonly mayBeType: boolean;
 }
 
@@ -52,7 +52,10 @@ export class Links {
   usesCommonJs = true;
 }
 
-/** Without its types, a file may export a name that it no longer declares, or a merged enum twice. */
+/**
+ * A parser that does not validate exports. Once its types are stripped, a TypeScript file may export a name that it no
+ * longer declares, or a merged enum twice.
+ */
 class TypelessParser extends Parser {
   checkLocalExport(): void {}
   checkExport(): void {}
@@ -118,7 +121,7 @@ class Rewriter {
     return body + code.slice(at);
   }
 
-  /** The semicolon keeps the neighbouring statements apart. */
+  /** Removes a range of the code. It leaves a semicolon, so that the neighbouring statements do not merge. */
   private remove(start: number, end: number): void {
     this.edits.push([start, end, ';']);
   }
@@ -194,7 +197,7 @@ class Rewriter {
     }
   }
 
-  /** Visits each node before those inside it. */
+  /** Rewrites each use of an import to read from the imports object. It visits each syntax node before its children. */
   private replaceUses(): void {
     const [statements, shorthands, callees] = [new Set<number>(), new Set<number>(), new Set<object>()];
     const pending: AnyNode[] = [this.program];

@@ -14,15 +14,21 @@ export type ModuleTexts = ReadonlyMap<string, ModuleText>;
 export interface ModuleText {
   readonly file: string;
   readonly source: string;
-  /** In a link: `file` is a bundle of packages, and its export of this name is a function that loads one. */
+  /**
+   * Set if this entry points an import at a bundled package. `file` is then the bundle, and its export of this name is
+   * a function that loads the package.
+   */
   readonly member?: string | undefined;
 }
 
-/** Under this key, the texts may hold a link: an entry without a source, which says where an import leads. */
+/** The key of a link in `ModuleTexts`: an entry without source text that records where one import resolves to. */
 export const linkKey = (importer: string, kind: 'import' | 'require', specifier: string): string =>
   `${kind} ${importer}?${specifier}`;
 
-/** Holds a release's packages. An error names the application's own file rather than this one. */
+/**
+ * The file into which a deploy bundles the application's npm packages. Error locations skip it, and name the
+ * application's own file instead.
+ */
 export const bundleName = 'bundled-packages.cjs';
 export const isBundle = (file: string): boolean => file.endsWith(bundleName);
 
@@ -34,7 +40,7 @@ export interface LoadedModule {
   readonly hash: string;
   /** The paths to watch for a change of the module. Some may not exist. */
   readonly files: readonly string[];
-  /** Lets another process load the same version. */
+  /** The source texts that were loaded, with which another process can load the same version. */
   readonly texts: ModuleTexts;
   /** The imports that were undefined during the load, each with its file. */
   readonly warnings?: readonly string[] | undefined;
@@ -47,7 +53,7 @@ export function logModuleWarnings(logger: Logger, { warnings = [] }: Pick<Loaded
 
 /** A module cannot be used. The message gives the file and line, if they are known. */
 export class ModuleError extends StartError {
-  /** The paths to watch for a repair. */
+  /** The files to watch, because a change to one of them may fix the error. */
   readonly files: readonly string[];
 
   constructor(message: string, files: readonly string[]) {

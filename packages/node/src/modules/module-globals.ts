@@ -4,13 +4,13 @@ import type { Lifetime } from '../containment/lifetime.ts';
 // `globalThis.job ??= setInterval(…)`. If a refused release left its stopped interval there, the corrected release
 // would start none.
 
-/** Reads no getters, which would load parts of Node. */
+/** Takes a snapshot of the global variables. It calls no getters, because those would load parts of Node.js. */
 const globalValues = (): ReadonlyMap<string | symbol, unknown> =>
   new Map(Reflect.ownKeys(globalThis).map((key) => [key, Object.getOwnPropertyDescriptor(globalThis, key)?.value]));
 
 /**
- * The names that the code assigns to as properties, or passes to `Symbol.for`. A package's globals must stay, because
- * it may not run again.
+ * The names that the code assigns to as properties, or passes to `Symbol.for`. Only such globals are restored. Those
+ * that a package has set must stay, because the package may never run again to set them.
  */
 const assignedIn = (source: string): string[] =>
   [...source.matchAll(/[.'"]([\w$]+)(?:['"]\])?\s*(?:\?\?|\|\|)?=(?!=)|Symbol\.for\(['"]([^'"]*)/g)].map(
@@ -18,8 +18,9 @@ const assignedIn = (source: string): string[] =>
   );
 
 /**
- * Call it before a release loads, and its result afterwards, with the release's own files. If the release is then
- * refused and cut short, the globals that those files have set get their earlier values.
+ * Call this before a release loads, and call the returned function afterwards with the source of the release's own
+ * files. If the release is then refused while it has active timers or sockets, the globals that those files set get
+ * their earlier values back.
  */
 export function restoreGlobalsOnRefusal(lifetime: Lifetime): (sources: readonly string[]) => void {
   const before = globalValues();

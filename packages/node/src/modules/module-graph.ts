@@ -50,7 +50,10 @@ function waitsFor(from: Instance, to: Instance): boolean {
   return reached.has(to) && !to.bindings.hasRun;
 }
 
-/** Runs an application's files once each. A new graph reads them again, and an unused one is garbage. */
+/**
+ * Loads and runs each of an application's files once. A reload creates a new graph, which reads the files again, and
+ * the old graph can be garbage-collected.
+ */
 export class ModuleGraph {
   /** The paths whose change could change the result, including those of imports that were not found. */
   readonly files = new Set<string>();
@@ -121,7 +124,8 @@ export class ModuleGraph {
 
   /** An installed package takes precedence over an alias, so an alias never changes an import that Node can resolve. */
   private findAlias(specifier: string, importer: string, notFound: Error): Instance {
-    // The texts record the result, so that another process loads the same file after tsconfig.json has changed.
+    // Record the resolved alias in `texts`, so that another process loads the same file even if tsconfig.json has
+    // changed.
     const alias = `${importer}?${specifier}`;
     if (this.texts.has(alias)) return this.read(alias);
     let candidates: readonly string[] = [];
@@ -189,7 +193,10 @@ export class ModuleGraph {
     return target.bindings.namespace();
   }
 
-  /** In an import cycle, this returns before the target has run. */
+  /**
+   * Runs the target and its imports, unless they have already run. In an import cycle, this returns before the target
+   * has run.
+   */
   private async evaluate(target: Instance | Package, importer: Instance | undefined): Promise<void> {
     if ('load' in target) target.bindings.loaded = (await target.load()) as Namespace;
     else if (importer === undefined || !waitsFor(target, importer)) {
@@ -200,14 +207,15 @@ export class ModuleGraph {
 
   private async runAfterImports(instance: Instance): Promise<void> {
     this.sources.push(instance.source);
-    // A CommonJS file runs at once, or a `require` could find it begun but empty.
+    // Do not yield before running a CommonJS file. A `require` in the meantime would find it marked as started, with
+    // empty exports.
     if (instance.compiled.isEsModule) await setImmediate();
     else instance.evaluation = Promise.resolve();
     for (const dependency of instance.dependencies) await this.evaluate(dependency, instance);
     instance.bindings.check();
     await this.run(instance);
     instance.bindings.hasRun = true;
-    // Completes the namespace for a file in a cycle that already holds it.
+    // Fill in the namespace object now, because a file in an import cycle may already hold a reference to it.
     if (instance.compiled.isEsModule) instance.bindings.namespace();
   }
 
@@ -257,7 +265,8 @@ export class ModuleGraph {
         resolve: (specifier: string) => resolveLikeNode(specifier, url),
       },
     };
-    // The inner function lets the file declare the same names. The wrapper has a line of its own, line 0.
+    // Nest the body in an inner function, so that the file may declare names such as `module` or `require` itself. The
+    // wrapper is on line 0, which keeps the file's line numbers.
     const code = `(exports,${Object.keys(scope).join()}) => ${isEsModule ? 'async function*' : 'function'} () {\n${body}\n}`;
     const bind = new Script(code, { filename: file, lineOffset: -1 }).runInThisContext();
     const call = (self: unknown): unknown => bind(module.exports, ...Object.values(scope)).call(self);

@@ -23,8 +23,9 @@ export function offerBundle(bundle: PackageBundle | undefined): void {
 }
 
 /**
- * A release's packages. Running them blocks the node, so releases with the same ones share them. What their top levels
- * have started stops with the last of those releases.
+ * The bundled npm packages of a deployed release. Loading them blocks the node, so releases with an identical bundle
+ * share one instance. Timers and sockets that the packages opened while loading are closed when the last of those
+ * releases ends.
  */
 export class PackageBundle {
   /** The directory of the files that the packages read, if there are any. */
@@ -57,9 +58,9 @@ export class PackageBundle {
   }
 
   /**
-   * A package may start one timer or connection for all its callers, at the first call. That stops with the calling
-   * release, and the package would not start another. A timer of the package's top level may in turn run a release's
-   * callbacks. So packages are not passed on if the end of a release has to stop anything.
+   * Whether a new release whose bundle has this source may reuse these loaded packages. It may not if ending an earlier
+   * release must stop any timer or socket. A package may open one connection at its first call, which closes with the
+   * calling release and is never reopened. Or a package's own timer may keep calling the old release's callbacks.
    */
   private canStandFor(source: Buffer): boolean {
     if (this.isSpent || (this.copies !== undefined && !inUse.has(this))) return false;

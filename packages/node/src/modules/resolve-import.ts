@@ -5,7 +5,8 @@ import { createFilesMatcher, createPathsMatcher, findTsconfig, parseTsconfig, ty
 import { resolve as resolveLikeNode } from 'import-meta-resolve';
 
 /**
- * One of the application's own files, which is the first candidate that exists, or a package, which Node loads once.
+ * What an import resolves to: one of the application's own files (the first of `candidates` that exists), or a package,
+ * which Node.js loads once.
  */
 export type Target =
   | { readonly candidates: readonly string[] }
@@ -56,7 +57,8 @@ function projectsFrom(root: string, watched: Set<string>): readonly TsConfigResu
   const projects: TsConfigResult[] = [];
   for (const path of paths) {
     watched.add(path);
-    // A deployment may leave out the projects that the module does not use.
+    // Skip a referenced tsconfig that is missing, because a deployment may leave out projects that the module does not
+    // use.
     if (!isFile(path)) continue;
     const config = parseTsconfig(path);
     projects.push({ path, config });

@@ -19,7 +19,7 @@ export interface NodeParts {
   readonly settings: LiveSettings;
   readonly security: NodeSecurity;
   readonly publicCertificate: CertificateKeeper | undefined;
-  /** The name of the application's machine. Undefined for tables. */
+  /** The name of the application's custom state machine. Undefined for the built-in table machine. */
   readonly machineName: string | undefined;
   readonly directory: DataDirectory;
   readonly host: Host<unknown>;

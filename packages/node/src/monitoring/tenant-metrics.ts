@@ -7,7 +7,8 @@ import { type TenantSample, TenantSeries } from '../usage/tenant-series.ts';
 const unfinishedPhases = ['leaving', 'released', 'arriving'] as const;
 
 /**
- * Returns a reader of the seconds for which it has seen the oldest move in each phase. Successive moves do not add up.
+ * Returns a function that gives, for each unfinished phase of a tenant move, the longest time in seconds that a current
+ * move has been seen in it. Each move is timed separately.
  */
 function moveAges(): (state: KernelState | null) => ReadonlyMap<string, number> {
   let seenMs = new Map<string, number>();
@@ -32,7 +33,8 @@ export function watchTenants({ usage, metrics, settings }: NodeParts): void {
   if (usage === undefined) return;
   const series = new TenantSeries();
   let current: readonly TenantSample[] | null = null;
-  // A scrape collects all its metrics synchronously, so they share one choice of tenants.
+  // Cache the samples until the next microtask. A scrape collects its metrics synchronously, so they all report the
+  // same tenants.
   const samples = (): readonly TenantSample[] => {
     if (current !== null) return current;
     queueMicrotask(() => (current = null));

@@ -15,8 +15,8 @@ type Parts = Pick<NodeParts, 'machineName' | 'host'>;
 const hours = timerRetries.forUs / 3_600_000_000;
 
 /**
- * Null if no timer waits for another try, until the replica has loaded its tables, and while it fetches the timers'
- * segment.
+ * The application's timers that are waiting for a retry. Null if there are none, if the replica has not loaded its
+ * state, or while their data is being fetched.
  */
 function queuedTimersOf({ machineName, host }: Parts): RetryingTimers | null {
   const replica = host.inspect();
@@ -37,7 +37,10 @@ interface Sum {
 
 type Sums = Readonly<Record<'failed' | 'retrying' | 'held', Sum>>;
 
-/** Every request for a status reads the warnings, so a scan of this many tenants is reused for this long. */
+/**
+ * With at least `tenantsMin` tenants, the result of a scan is cached for `forMs`, because every status request reads
+ * these warnings.
+ */
 const reuse = { tenantsMin: 100, forMs: 1000 } as const;
 const lastScans = new WeakMap<Parts['host'], { readonly atMs: number; readonly sums: Sums }>();
 

@@ -43,7 +43,7 @@ export function watchNode(parts: NodeParts): void {
 }
 
 function watchReplica({ host, metrics, peers }: NodeParts): void {
-  // Each is 0 until the replica has booted.
+  // Registers gauges that share one source. Each reads 0 until the replica has booted.
   const watch = <Source>(gauges: Gauges<Source>, read: () => Source | undefined): void => {
     for (const [name, valueOf] of Object.entries(gauges)) {
       metrics.watchGauge(name, () => {

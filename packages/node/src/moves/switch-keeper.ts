@@ -13,11 +13,15 @@ import { LogThrottle } from '../logging/log-throttle.ts';
 //
 // The source's primary therefore reports a release that has lasted too long to the target. The target activates its
 // copy and answers `arrived`, and the source finishes the move. If an abort had already discarded the copy, the answer
-// is `discarded`, and the source serves the tenant again. These are the mover's own steps, so they may race with it.
+// is `discarded`, and the source serves the tenant again. The command takes the same steps, so it is safe if it is
+// still running.
 
 export const switchPath = '/v1/fleet/switch';
 
-/** A running mover completes the switch within this time, even through a failover. */
+/**
+ * How long a tenant stays released before the nodes complete its move themselves. A running `kimberlite tenant move`
+ * finishes sooner, even through a failover.
+ */
 const abandonedAfterMs = 15_000;
 const checkEveryMs = 2_500;
 /** The time for one step to commit. A request to the target gets twice as long. */
@@ -32,7 +36,10 @@ export interface SwitchKeeperOptions {
   readonly logger: Logger;
 }
 
-/** Completes the switch of a move whose command has died. It plays the source's part and the target's. */
+/**
+ * Completes a tenant's move if `kimberlite tenant move` died while neither cluster served the tenant. It implements
+ * both the source's side and the target's.
+ */
 export class SwitchKeeper {
   private readonly options: SwitchKeeperOptions;
   private readonly dialer: ClusterDialer;
@@ -53,7 +60,10 @@ export class SwitchKeeper {
     });
   }
 
-  /** The target's part. Resolves with its signed report, or with null if it cannot tell what became of the copy. */
+  /**
+   * On the target cluster, handles the source's report that it has released a tenant. Resolves with a signed report
+   * that the copy was activated or discarded, or with null if that is unknown.
+   */
   async answer(request: Pick<IncomingMessage, 'headers'>): Promise<string | null> {
     const { fleet, takeStep } = this.options;
     const report = this.reportIn(request);
@@ -69,8 +79,8 @@ export class SwitchKeeper {
   }
 
   /**
-   * A restored cluster has the same records under a new id. It must not decide the move, so a report names its
-   * receiver.
+   * Returns the signed report in a message, or null unless it is addressed to this cluster's id. A cluster restored
+   * from a backup has the same move records under a new id, and must not decide the move.
    */
   private reportIn(message: Pick<IncomingMessage, 'headers'>): (SwitchReport & { readonly from: string }) | null {
     const sender = this.options.fleet.senderOf(message);
@@ -86,7 +96,10 @@ export class SwitchKeeper {
     }
   }
 
-  /** The source's part. Tries the target's endpoints in turn for as long as the tenant stays released. */
+  /**
+   * On the source cluster, asks the target to complete the move. It tries the target's endpoints in turn for as long as
+   * the tenant stays released.
+   */
   private async complete(release: Release, signal: AbortSignal): Promise<void> {
     const { fleet, isPrimary, logger } = this.options;
     const { tenantId, move } = release;

@@ -8,7 +8,7 @@ let pending = new Map<Duplex, boolean>();
 export function flushCorked(): void {
   if (pending.size === 0) return;
   for (const [socket, isCorked] of pending) if (isCorked) socket.uncork();
-  // `clear` calls into V8's runtime, which costs more than a new map.
+  // Replace the map instead of clearing it, because `clear` calls into V8's runtime, which is slower.
   pending = new Map();
 }
 
@@ -23,7 +23,10 @@ export function cork(socket: Duplex): void {
   socket.cork();
 }
 
-/** Mostly the running code has only one frame for a socket, so the first is written directly. Later ones are corked. */
+/**
+ * Writes a socket's first frame of this tick directly, because it is usually the only one. Later frames are buffered
+ * until the tick ends.
+ */
 export function writeOrCork(socket: Duplex, bytes: Uint8Array): void {
   const written = pending.has(socket) ? 0 : writeDirectly(socket, bytes);
   if (written < bytes.length) {

@@ -4,8 +4,8 @@ import type { ConfigProblem } from '../config/config-problem.ts';
 import type { PortKey } from '../config/address.ts';
 import { idleConnectionsMax } from './socket-limits.ts';
 
-// A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is
-// divided up at the start, and no port can take more than its share.
+// If clients used up a node's file descriptors, it could not open a log file and would stop. They would then do the
+// same to the next node. So the open file limit is divided up at the start, and no port can take more than its share.
 //
 // For example, of 1,024 descriptors 128 are kept for files and the runtime, each port gets 44 for handshakes or
 // requests, and about 750 remain for clients.
@@ -31,8 +31,9 @@ function descriptorsMax(): number {
 }
 
 /**
- * How many packs stay open for synchronous reads: `reserved`, plus `share` of the descriptors beyond
- * `aboveDescriptors`, up to `max`. That threshold leaves enough for the default number of clients.
+ * How many pack files, which store the state's segments, stay open for synchronous reads: `reserved`, plus `share` of
+ * the descriptors beyond `aboveDescriptors`, up to `max`. That threshold leaves enough for the default number of
+ * clients.
  */
 const openPacks = { reserved: 16, max: 512, share: 1 / 2, aboveDescriptors: 18_000 } as const;
 
@@ -53,7 +54,7 @@ export function planDescriptors(clientsMax: number, descriptors = descriptorsMax
   const available = descriptors - forPacks - Math.min(reservedMax, Math.floor(descriptors * 0.75)) - replicasMax;
   const wanted = Math.max(available / 20, Math.min(smallShare, available / 8), 1);
   const share = Math.floor(Math.min(idleConnectionsMax, wanted));
-  // With enough descriptors `clientsMax` is the tighter bound, on served and on forwarded connections.
+  // Give clients what is left, but no more than `clientsMax` served and as many forwarded connections can need.
   const clients = Math.max(1, Math.min(4 * clientsMax + 2, available - 3 * share));
   return { clients, sockets: { client: clients + share, peer: replicasMax + share, admin: share } };
 }

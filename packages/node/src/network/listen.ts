@@ -36,7 +36,8 @@ export function listenOn(server: Server, address: Address, key: ListenKey): Prom
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void => reject(new ListenError(explain(error, address, key)));
     server.once('error', failed);
-    // Without a host, Node listens on `::` too, but falls back to 0.0.0.0 on a machine without IPv6.
+    // For a public port on `::`, pass no host. Node.js then listens on `::` too, but falls back to 0.0.0.0 on a machine
+    // without IPv6.
     const host = isPublic(key) && address.host === '::' ? undefined : address.host;
     server.listen({ host, port: address.port }, () => {
       server.off('error', failed);

@@ -68,8 +68,9 @@ function siteOrigins(config: NodeConfig): readonly string[] {
 }
 
 /**
- * The allowed origins that links may point to, if only this machine can reach the node. A node with a public name has
- * none, because a visitor could otherwise make a user's link lead to loopback.
+ * The `allowedOrigins` from which handlers may build links, such as for a password reset. The list is empty unless the
+ * node is reachable only from this machine. On a public node, an anonymous caller could otherwise make another user's
+ * link point to loopback.
  */
 function localOrigins(config: NodeConfig): readonly string[] {
   const { client, advertisedClient, allowedHosts, allowedOrigins, domains = [] } = config;

@@ -10,11 +10,14 @@ export interface OriginCheckOptions {
   readonly hosts: readonly string[];
   /** Origins of pages that may connect. Read for each request, because members' URLs become known as they connect. */
   readonly origins: () => readonly string[];
-  /** The members' client ports if routes or a site may serve pages there; otherwise null. */
+  /**
+   * Returns the origins of the members' client ports if the application serves pages there, from routes or a static
+   * site. Otherwise null.
+   */
   readonly routeOrigins?: () => readonly string[] | null;
   /**
-   * The allowed origins if only this machine can reach the node, as under `dev`. A server there, such as Vite, may pass
-   * requests on.
+   * Returns the allowed origins if only this machine can reach the node, as under `kimberlite dev`. A development
+   * server at such an origin, such as Vite, may proxy requests to the node.
    */
   readonly localOrigins?: () => readonly string[];
 }
@@ -31,7 +34,10 @@ function hostOf(header: string | undefined): string | undefined {
   return URL.canParse(url) ? new URL(url).hostname.replace(/^\[|\]$/g, '').replace(/\.$/, '') : undefined;
 }
 
-/** A name as `hostOf` would find it in a header: an IPv6 address has many forms, and a full name may end in a dot. */
+/**
+ * Normalizes a configured host name so that it compares equal to the result of `hostOf`. An IPv6 address has many
+ * spellings, and a DNS name may end in a dot.
+ */
 const canonicalHost = (name: string): string =>
   hostOf(name.includes(':') && !name.startsWith('[') ? `[${name}]` : name) ?? name.toLowerCase();
 
@@ -49,7 +55,7 @@ export const schemeOf = (headers: IncomingHttpHeaders, isEncrypted: boolean): 'h
 
 export class OriginCheck {
   private hosts: ReadonlySet<string> = new Set();
-  /** Nearly all requests have the same header, and parsing it is slow. */
+  /** Caches the last parsed Host header. Nearly all requests have the same one, and parsing it is slow. */
   private lastHost: { readonly header?: string | undefined; readonly host?: string | undefined } = {};
   private lastOwnOrigin: string | undefined;
   private readonly origins: () => readonly string[];
@@ -79,15 +85,16 @@ export class OriginCheck {
     }
     if (this.originAllowed(origin) || this.isFromRoute(String(origin), host, schemeOf(headers, isEncrypted)))
       return null;
-    // A page with `Referrer-Policy: no-referrer` hides its origin from its own site. No page can forge
-    // `Sec-Fetch-Site`.
+    // Accept `Origin: null` if the browser marks the request as same-origin. The site's own pages send that origin
+    // under `Referrer-Policy: no-referrer`, and no page can forge `Sec-Fetch-Site`.
     if (origin === 'null' && headers['sec-fetch-site'] === 'same-origin' && this.routeOrigins?.() != null) return null;
     return { header: 'origin', message: `origin ${origin} is not allowed; add it to allowedOrigins if you trust it` };
   }
 
   /** Whether a route or the site has served the page, under this request's host name or on any member. */
   private isFromRoute(origin: string, host: string | undefined, scheme: string): boolean {
-    // Anyone on the network can forge a plain page, which must not use the cookies of the encrypted site.
+    // Refuse an http:// origin on an HTTPS request. A network attacker can forge an unencrypted page, which must not
+    // use the encrypted site's cookies.
     if (scheme === 'https' && !origin.startsWith('https:')) return false;
     const members = this.routeOrigins?.() ?? null;
     if (members === null) return false;
@@ -95,8 +102,8 @@ export class OriginCheck {
   }
 
   /**
-   * The origin of a request's URL, if links may point there. `hostAllowed` is not enough for that, because it lets a
-   * caller choose any port, and loopback.
+   * The origin of a request's URL, if handlers may safely build links from it. `hostAllowed` is not enough for that,
+   * because it lets a caller choose any port, and loopback.
    */
   ownOrigin({ origin, host, port }: URL, localPort: number | undefined): string | undefined {
     if (origin === this.lastOwnOrigin) return origin;
@@ -109,7 +116,10 @@ export class OriginCheck {
     return [origin, `http://${host}`, `https://${host}`].find((each) => local.includes(canonicalOrigin(each)));
   }
 
-  /** `localAddress`: where the connection arrived; it counts as a name of this node. */
+  /**
+   * Whether a Host header names this node. `localAddress`, the IP address at which the connection arrived, counts as
+   * one of its names.
+   */
   hostAllowed(header: string | undefined, localAddress: string | undefined): boolean {
     if (header !== this.lastHost.header) this.lastHost = { header, host: hostOf(header) };
     const { host } = this.lastHost;

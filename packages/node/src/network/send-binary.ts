@@ -8,7 +8,8 @@ const copiedBytesMax = 16_384;
 
 /** Sends a binary message on `socket`, whose stream is `raw`. The side that has dialled must mask its frames. */
 export function sendBinary(socket: WebSocket, raw: Duplex, payload: Uint8Array, isMasked = false): void {
-  // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws writes.
+  // Write a small frame straight to the stream, bypassing ws. Frames stay in order, because without compression ws has
+  // no queue of its own.
   if (payload.length <= copiedBytesMax && socket.readyState === WebSocket.OPEN)
     return writeOrCork(raw, webSocketFrame(payload, isMasked));
   cork(raw);

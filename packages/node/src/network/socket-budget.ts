@@ -28,7 +28,10 @@ export class SocketBudget {
   private readonly handshakingMax: number;
   /** Sockets that have not logged in yet, and were moved out of `handshaking` to make space there. Oldest first. */
   private readonly burst = new Set<Duplex>();
-  /** HTTP connections between two requests, longest idle first, by whether the last request was let in. */
+  /**
+   * Idle HTTP connections, longest idle first. `idleKnown` has those whose last request was authorized, and
+   * `idleAnonymous` the rest.
+   */
   private readonly idleKnown = new Set<Duplex>();
   private readonly idleAnonymous = new Set<Duplex>();
   /** Sockets that are downloading a public file, the longest stalled first. */
@@ -86,7 +89,10 @@ export class SocketBudget {
       this.drop(oldestOf(this.downloads) ?? socket, `${downloadsMax} are downloading files of the site`);
   }
 
-  /** An HTTP connection has had its last response. It may be displaced, but takes no place from new connections. */
+  /**
+   * Marks an HTTP connection as idle after its last response. It may now be closed to make room, and does not count
+   * against the limit on handshakes.
+   */
   idle(socket: Duplex, isVisitor = false): void {
     if (!this.sockets.has(socket)) return;
     const wasLetIn = !this.takeDisplaceable(socket) && !isVisitor;

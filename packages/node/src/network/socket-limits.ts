@@ -17,8 +17,9 @@ export const loginBurstMax = 3584;
 /** The fewest bytes that can be a whole first message. Any TLS hello or HTTP request with a token has more. */
 export const openingBytesMin = 32;
 /**
- * The time that a client has to finish a TLS handshake after its hello, and again to begin its first request. A busy
- * process takes each step for all its connections before it takes the next.
+ * The time that a client has to finish a TLS handshake after its hello, and again to begin its first request. It is
+ * long because a client that opens many connections at once finishes each step on all of them before it begins the
+ * next.
  */
 export const openingTimeoutMs = 30_000;
 /** The time for the first byte of a connection without TLS. */
@@ -88,12 +89,13 @@ export const upgradeServerOptions = {
 export const transferTimeoutMs = 30_000;
 
 /**
- * The client port also serves the HTTP API. Idle connections outlast the 60 s of common balancers, which close them
- * first.
+ * The HTTP options of the client port. Its keep-alive timeout exceeds the 60 s of common load balancers, so that the
+ * balancer closes an idle connection first and never reuses a closed one.
  */
 export const clientServerOptions = {
   ...upgradeServerOptions,
-  // A slow upload may take any time. Its reader times out on silence, and `HttpIntake` bounds a body without a reader.
+  // Set no overall deadline, so that a slow upload can finish. Reading a body times out on silence, and `HttpIntake`
+  // limits how long an unread body is discarded.
   requestTimeout: 0,
   keepAliveTimeout: 65_000,
 } as const satisfies HttpOptions;

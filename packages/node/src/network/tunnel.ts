@@ -4,8 +4,8 @@ import { clientSilentTicksMax, closeGraceMs, livenessTickMs } from './socket-lim
 import { refuseUpgrade } from './websocket-upgrade.ts';
 
 /**
- * The target pings its clients every tick and drops silent ones. A tunnel blocked by a client that does not read never
- * sees that close, so it has its own, longer timeout. It also exceeds the time an operator action may take.
+ * The idle timeout of a tunnel to another node. That node drops silent clients itself, but a tunnel whose client has
+ * stopped reading never sees the close. The timeout is longer than that node's, and than any operator action.
  */
 const idleMaxMs = 2 * clientSilentTicksMax * livenessTickMs;
 

@@ -15,7 +15,8 @@ export interface Upgrade {
  * to the server's `upgrade` listener, which cannot serve it over HTTP/1.1. Node 20 has no `shouldUpgradeCallback`.
  */
 export class WebSocketOrPlainRequest extends IncomingMessage {
-  // Only declared, because the base constructor already calls the setter.
+  // Uses `declare`, because a real field's initializer would overwrite the value that the base constructor sets through
+  // the setter.
   declare private offersUpgrade: boolean | null;
 
   get upgrade(): boolean {

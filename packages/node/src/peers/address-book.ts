@@ -11,7 +11,10 @@ const text = z.string().max(addressLengthMax);
 
 /** What this node found out about a peer that announces an address other than the listed ones. */
 const findingSchema = z.object({
-  /** This node's entry in `replicas` at the time. A new entry voids the finding. */
+  /**
+   * The peer's address in this node's `replicas` setting when the finding was made. The finding is discarded if that
+   * address changes.
+   */
   configured: text.nullable(),
   announced: text,
   /** True if the peer has moved to `announced`. False if it answered at a listed address, as behind a proxy or NAT. */
@@ -22,7 +25,9 @@ type Finding = z.infer<typeof findingSchema>;
 /** The file needs no checksum, because a wrong address only fails a handshake. */
 const fileSchema = z.object({
   replicas: z.array(findingSchema.nullable()).max(replicasMax),
-  /** By replica, from `saveAddressHints`. They last until the node next saves the file. */
+  /**
+   * Addresses at which to look for each replica, from `saveAddressHints`. They last until the node next saves the file.
+   */
   hints: z.array(text.nullable()).max(replicasMax).optional(),
 });
 const fileName = 'addresses.json';
@@ -44,7 +49,7 @@ export async function saveAddressHints(
 
 interface Entry {
   configured: Address | null;
-  /** From the membership in the log. */
+  /** The peer's address according to the membership in the replicated log. */
   logged: Address | null;
   /** The listed address to try first: the last that worked or changed. */
   preferred: Address | null;
@@ -139,7 +144,10 @@ export class AddressBook {
     return distinct([this.learned(replica), ...this.listed(replica), ...claimed]);
   }
 
-  /** Where to check for a connected peer, in order. Empty unless it announces a new address or has moved. */
+  /**
+   * The addresses to probe, in order, to find out where a connected peer listens. Empty unless the peer announces an
+   * unlisted address or is known to have moved.
+   */
   doubts(replica: number, announced: string): readonly Address[] {
     const address = this.unlisted(replica, announced);
     const learned = this.learned(replica);
@@ -147,7 +155,10 @@ export class AddressBook {
     return distinct([...this.listed(replica), textOf(address) === textOf(learned) ? null : address]);
   }
 
-  /** A peer has dialled this node. If it announces a listed address, it is there. */
+  /**
+   * Records the address that a peer announced when it dialled this node. An address from the configuration or the log
+   * is accepted at once; any other is only a candidate to check.
+   */
   accepted(replica: number, announced: string | undefined): void {
     const address = this.listed(replica).find((listed) => textOf(listed) === announced);
     if (address === undefined) this.claim(replica, replica, announced);
@@ -194,13 +205,14 @@ export class AddressBook {
   private unlisted(replica: number, announced: string): Address | null {
     const parsed = parseAddress(announced);
     const { finding } = this.entry(replica);
-    // The peer announced the same while a listed address worked. It has not moved, so do not bypass that route.
+    // Ignore an address that the peer already announced while it was reachable at a listed one. It has not moved but is
+    // behind a proxy or NAT, which must not be bypassed.
     if (!parsed.ok || (finding?.hasMoved === false && finding.announced === announced)) return null;
     const { host, port } = parsed.value;
     const listed = this.listed(replica);
     const taken = distinct([...listed, this.entry(this.options.replica).configured]);
     if (isWildcard(host) || port === 0 || includes(taken, parsed.value)) return null;
-    // A remote peer's loopback address would lead to this machine.
+    // Ignore a loopback address from a remote peer, because it would lead to this machine.
     return isLoopback(host) && !listed.some((address) => isLoopback(address.host)) ? null : parsed.value;
   }
 

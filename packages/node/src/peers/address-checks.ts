@@ -3,7 +3,10 @@ import type { Address } from '../config/address.ts';
 
 /** The pause between checks for a peer that does not dial this node. One that knows the address dials every second. */
 export const missingPeerCheckMs = 2000;
-/** The longest pause: for a connected peer that is not at its listed address, and for an older release. */
+/**
+ * The longest pause between address checks. It applies to a connected peer that is not at its listed address, and to a
+ * peer whose release does not support checks.
+ */
 const pauseMaxMs = 60_000;
 
 /** `unsupported`: an older release answered. */

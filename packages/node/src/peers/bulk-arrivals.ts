@@ -5,20 +5,23 @@ import type { NodeTimers } from '../platform/timers.ts';
 // that the peer is alive, so they hold back the timeout. That only delays a vote, and cannot affect safety.
 
 /**
- * Smaller reads are not counted. A full packet is larger, and a ping, which even an abdicated primary sends, is
- * smaller.
+ * The smallest socket read that counts as progress of a large message. It is below a full packet but above a ping,
+ * which must not count because a primary that has stepped down still sends pings.
  */
 export const bulkReadBytesMin = 1024;
 /** Arrivals are handled once they add up to this much, and at most this often. */
 const batch = { bytesMin: 8192, everyMs: 30 } as const;
-/** Half a megabit per second. A peer that sends more slowly runs out of time, because another primary may do better. */
+/**
+ * The slowest transfer that keeps postponing the failure timeout: half a megabit per second. Below that rate a view
+ * change is allowed, because another primary may do better.
+ */
 const bytesPerMsMin = 64;
 /**
  * A congested link loses packets, and delivers nothing until TCP has resent them. The longer a transfer, the longer it
  * may stall, up to this.
  */
 const stallMsMax = 1_000;
-/** The longest that arriving bytes may hold off a timeout while no complete message arrives. */
+/** The longest that arriving bytes may postpone a failure timeout while no complete message arrives. */
 const heldMsMax = 30_000;
 
 /**

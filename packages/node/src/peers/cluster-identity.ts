@@ -43,7 +43,8 @@ export class ClusterIdentity {
   }
 
   /**
-   * Call after the replica has handled events. The first ops may have no effects, and an archiver needs the id at once.
+   * Records the id of the cluster's first op once it is applied. Call it after the replica has handled events, and not
+   * from an op's effects: the first ops may have none, and an archiver needs the id at once.
    */
   noteFirstOp(): void {
     this.wipedPeerCheck.noteFirstOp(() => this.firstOp());
@@ -68,8 +69,9 @@ export class ClusterIdentity {
   }
 
   /**
-   * The configuration defines the members only when the cluster is created. If it applied later, new and empty
-   * directories could outvote those with data.
+   * Checks that `replicas` still has as many entries as when the cluster was created, unless the membership has changed
+   * since. Only `kimberlite member` may change it: if editing the list could, new and empty nodes could outvote those
+   * with data.
    */
   private checkFounding(): void {
     const { length } = this.config.replicas;
@@ -98,7 +100,10 @@ export class ClusterIdentity {
     this.fail(new Error(`${message}; ${fix}`));
   }
 
-  /** Records the initial state. Only the first start can, because later checkpoints replace it. */
+  /**
+   * Records whether the cluster began empty or from a restored checkpoint, for peers to compare. Only the first start
+   * can tell, because later checkpoints replace the initial one.
+   */
   private noteBeginning(): void {
     const durable = this.host.inspect()?.durable;
     if (durable === undefined || durable.view > 0 || durable.replaced) return;

@@ -6,11 +6,12 @@ import type { PeerCrashes } from '../containment/peer-crashes.ts';
 import type { Watchdog } from '../containment/watchdog.ts';
 
 // While V8 runs out of memory in a function, the node's main thread can send nothing, and clients resend the call to
-// the next primary. The watchdog's thread therefore has a connection of its own to each peer, on which it names the
-// function first. A node that has just started may serve before it has reached every peer, so each peer also passes its
-// notices on, once. Under TLS the same connection carries pause notices, which a blocked main thread cannot send.
+// the next primary. The watchdog's thread therefore has a connection of its own to each peer, on which it reports the
+// function before the crash, so that the peers can refuse it. A node that has just started may serve before it has
+// reached every peer, so each peer also passes its notices on, once. Under TLS the same connection carries pause
+// notices, which a blocked main thread cannot send.
 
-/** Characters of a notice: the names of thousands of functions. */
+/** The maximum length of a notice, in characters. It fits the names of thousands of functions. */
 const noticeLengthMax = 1_048_576;
 /** The delay before a connection is dialled again doubles between these. */
 const redialMs = { min: 100, max: 30_000 } as const;
@@ -53,7 +54,10 @@ export class CrashNotices {
   private readonly options: CrashNoticesOptions;
   private readonly outgoing = new Map<number, Outgoing>();
   private readonly incoming = new Map<number, Duplex>();
-  /** A node without an application's code dials only the peers that it reaches over TLS. */
+  /**
+   * Whether the watchdog has application code to report on. If not, it dials only peers that use TLS, to send them
+   * pause notices.
+   */
   private isWatching = false;
 
   constructor(options: CrashNoticesOptions) {

@@ -7,7 +7,10 @@ import type { PeerNames } from './peer-names.ts';
 export const probeDelayMs = 60;
 /** A connection that is back within this time was interrupted, because a process takes longer to restart. */
 export const interruptionMaxMs = 300;
-/** How long after an interruption only the heartbeat timeout judges that peer. */
+/**
+ * After a connection to a peer was briefly interrupted, the peer is not probed for this long. Only the heartbeat
+ * timeout can then declare it dead.
+ */
 export const distrustMs = 30_000;
 
 export interface ExitProbeOptions {

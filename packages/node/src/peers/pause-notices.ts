@@ -8,13 +8,16 @@ import type { NodeTimers } from '../platform/timers.ts';
 
 /** The smallest input that is announced. */
 const announcedBytesMin = 65_536;
-/** The pause allowed for each byte: more than the costliest content takes on a slow host. */
+/** The announced pause per byte of input. It exceeds what the costliest content takes on a slow host. */
 const pauseMsPerByte = 2 / 1024;
 /** The longest pause of one notice. It is below the three seconds after which a peer closes a silent connection. */
 const pauseMsMax = 2_000;
 /** Work that keeps sending notices may take this long in all. Release 0.4.0 allows only `pauseMsMax`. */
 const prolongedMsMax = 30_000;
-/** How long a notice holds. The request may wait in the queue before it is applied. */
+/**
+ * How long a pause notice stays in effect. It outlasts the pause itself, because the large request may wait in a queue
+ * before it is applied.
+ */
 export const noticeMs = 3_000;
 /** A notice is repeated after this time, if large inputs still arrive. */
 const repeatMs = 500;
@@ -43,7 +46,7 @@ export interface PauseNoticesOptions {
 export class PauseNotices {
   private readonly options: PauseNoticesOptions;
   private latest = { pauseMs: 0, atMs: 0 };
-  /** The time of the first call in this iteration of the event loop. */
+  /** When `announce` was first called in this iteration of the event loop, or null. */
   private busySinceMs: number | null = null;
 
   constructor(options: PauseNoticesOptions) {
@@ -55,7 +58,10 @@ export class PauseNotices {
     if (bytes >= announcedBytesMin) this.announce(bytes * pauseMsPerByte);
   }
 
-  /** Call it in place of heartbeats that cannot leave. Like them, it works for as long as it is repeated. */
+  /**
+   * Tells the peers that this node is alive while it cannot send heartbeats. Each call postpones their failure timeout,
+   * so repeat it for as long as the work lasts.
+   */
   announceProgress(): void {
     this.announce(pauseMsMax, prolongedMsMax - 1);
   }

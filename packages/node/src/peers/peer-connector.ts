@@ -28,7 +28,10 @@ export interface LinkListener {
 }
 
 export interface PeerConnectorOptions extends Pick<HandshakeOptions, 'secret' | 'codec'> {
-  /** Why the peer's handshake message contradicts the peer history, or null. */
+  /**
+   * Returns why the peer's hello contradicts its last known incarnation and view, as after a wiped data directory, or
+   * null.
+   */
   readonly historyProblem: (hello: PeerHello, purpose: Purpose) => string | null;
   readonly hello: () => PeerHello | null;
   readonly names: PeerNames;

@@ -23,7 +23,10 @@ export interface ConnectedPeer {
   /** Where its peer port may be. There are two candidates when the log and the configuration disagree. */
   readonly addresses: () => readonly Address[];
   readonly version: number;
-  /** Derived in the handshake of that connection, and known to its two ends. */
+  /**
+   * A secret key from the peer connection's handshake, known only to its two ends. It authenticates forwarded
+   * connections.
+   */
   readonly key: Uint8Array;
 }
 
@@ -111,7 +114,8 @@ export class PeerForwarding {
   connected(replica: ReplicaId, peer: ConnectedPeer): void {
     this.disconnected(replica);
     this.routes.set(replica, { peer, tunnels: new Set(), choice: 0 });
-    // Only the higher id dials a peer connection. Resolve now, so that a failover does not wait for a first lookup.
+    // Resolve the address of a peer with a higher id now. That peer dials this node, so its name has not been looked up
+    // yet, and the first tunnel after a failover would wait for DNS.
     if (replica > this.replica) for (const { host } of peer.addresses()) this.names.resolve(host, () => {});
   }
 
@@ -245,7 +249,10 @@ export class PeerForwarding {
     return target.setNoDelay();
   }
 
-  /** The HTTP parser has already rejected line breaks in the URL and in header values. */
+  /**
+   * Builds the signed HTTP head that forwards an upgrade to a peer. It needs no escaping, because the HTTP parser has
+   * already rejected line breaks in the URL and in header values.
+   */
   private requestHead(
     { key }: ConnectedPeer,
     address: Address,

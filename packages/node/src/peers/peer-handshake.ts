@@ -44,7 +44,10 @@ export type HandshakeStep =
 export interface HandshakeOptions {
   readonly side: HandshakeSide;
   readonly own: PeerHello;
-  /** Why the peer's hello contradicts the peer history, or null. */
+  /**
+   * Returns why the peer's hello contradicts its last known incarnation and view, as after a wiped data directory, or
+   * null.
+   */
   readonly historyProblem: (hello: PeerHello) => string | null;
   /** The replica that was dialled; null for the acceptor. */
   readonly expected: ReplicaId | null;
@@ -240,7 +243,8 @@ function compareReplicas(
 ): PeerRefusal | null {
   const no = (message: string): PeerRefusal => ({ code: 'wrong-replica', message });
   if (their === own.replica) return no(`both nodes run as replica ${their}: give each its own \`replica\``);
-  // After epoch 0, a non-voter may be a standby, or a removed replica that does not know it yet.
+  // Refuse a non-voter only in epoch 0. After a membership change it may be a standby, or a removed replica that must
+  // connect to learn of its removal.
   if (own.epoch === 0 && epoch === 0 && !own.voters.includes(their)) {
     return no(
       `replica ${their} is not a member of this cluster of ${own.voters.length}; add it with \`kimberlite member add\``,

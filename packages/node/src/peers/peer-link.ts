@@ -18,7 +18,7 @@ export interface PeerLinkEvents {
   /** Both sides have accepted: frames may be sent. Not called after `ended`. */
   readonly accepted: (hello: PeerHello, version: number, key: Uint8Array) => void;
   readonly frame: (frame: Uint8Array) => void;
-  /** The peer may be silent for this long. */
+  /** Called when the peer announces that it may be silent for this long. */
   readonly pausing?: (pauseMs: number) => void;
   /** This many bytes have been read at once. Their frame may be incomplete. */
   readonly arriving?: (bytes: number) => void;
@@ -63,7 +63,10 @@ export class PeerLink {
   /** Whether a frame was sent since the last tick. */
   private hasSent = false;
   private ticksSincePing = 0;
-  /** Pings are answered in order, so the timed one is answered when `pongs` reaches its number. */
+  /**
+   * The ping whose round trip is being measured. Pings are answered in order, so its pong has arrived when `pongs`
+   * reaches its `number`.
+   */
   private timedPing: { readonly number: number; readonly sentMs: number } | null = null;
   private pings = 0;
   private pongs = 0;
@@ -170,7 +173,10 @@ export class PeerLink {
     this.socket.terminate();
   }
 
-  /** The peer has shown on another connection that it is too busy to answer pings. */
+  /**
+   * Resets the silence counter. Called when the peer has announced a pause on another connection, and so cannot answer
+   * pings.
+   */
   excuseSilence(): void {
     this.silentTicks = 0;
   }
@@ -247,7 +253,7 @@ export class PeerLink {
       this.lastError = `no reply to ${this.silentTicks} pings`;
       return this.socket.terminate();
     }
-    // While frames flow both ways, neither side needs another sign of life.
+    // Skip the ping while frames flow both ways, unless a round-trip measurement is due.
     this.ticksSincePing += 1;
     if (this.silentTicks > 0 || !this.hasSent || this.ticksSincePing >= roundTripTicks) this.ping();
     this.silentTicks += 1;

@@ -79,7 +79,8 @@ export class PeerLocator {
   }
 
   /**
-   * Takes a peer's sightings in place of its earlier ones. They join two nodes that each have the other's old address.
+   * Records where peer `by` reaches the other replicas, replacing its earlier report. Two nodes that have both moved
+   * can thus find each other through a third.
    */
   reported(by: ReplicaId, sightings: readonly PeerSighting[]): void {
     const { book, isReplaced } = this.options;

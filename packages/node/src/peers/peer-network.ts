@@ -32,9 +32,12 @@ export interface PeerNetworkOptions {
   readonly addresses: readonly Address[];
   /** Where learned addresses are saved. Without it they last until the node stops. */
   readonly directory?: string | null;
-  /** Without it every replica that has an address counts as a member. */
+  /** Whether a replica belongs to the current group. By default, every replica that has an address does. */
   readonly isMember?: (replica: number) => boolean;
-  /** Null until the data directory has been read. No handshake starts before then. */
+  /**
+   * Returns this node's handshake message, or null until the data directory has been read. No handshake starts before
+   * then.
+   */
   readonly hello: () => PeerHello | null;
   readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'record'>;
   readonly secret: string | null;
@@ -48,13 +51,15 @@ export interface PeerNetworkOptions {
   /** For the jitter of reconnect delays. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
-  /** A peer may be silent for this long. */
+  /** Called when a peer announces that it may be silent for `pauseMs`. */
   readonly pausing?: (from: ReplicaId, pauseMs: number) => void;
   /** Returns the function that counts the large reads of a new connection. */
   readonly arrivals?: (from: ReplicaId) => (bytes: number) => void;
-  /** This node may be unable to send for a while. */
+  /** Called when this node may be unable to send for a while, so that it can warn its peers. */
   readonly mayFallSilent?: () => void;
-  /** Without it the node exchanges no profiles. */
+  /**
+   * Supplies and receives zone profiles, which tell peers where a node runs. If it is absent, the node exchanges none.
+   */
   readonly zones?: {
     readonly profile: () => ZoneProfile;
     readonly received: (from: ReplicaId, profile: ZoneProfile) => void;
@@ -77,7 +82,7 @@ interface Peer {
   address: Address | null;
   link: PeerLink | null;
   readonly probe: ExitProbe;
-  /** From the last handshake that succeeded. */
+  /** The peer's hello from the last successful handshake. */
   hello: PeerHello | null;
   /** The protocol version negotiated in that handshake. */
   version: number;
@@ -329,8 +334,9 @@ export class PeerNetwork implements Network {
   }
 
   /**
-   * Why a handshake contradicts the peer history, or null. The view in an address check is ignored unless the check
-   * announces a new address, because the lasting connection may already have reported a later view.
+   * Returns why a hello contradicts the peer's last known incarnation and view, or null. On a short connection that
+   * only checks an already known address, the view is ignored, because the main connection may have reported a later
+   * view in the meantime.
    */
   private historyProblem(their: PeerHello, purpose: Purpose): string | null {
     const isKnown = purpose === 'check' && this.peers[their.replica]?.hello?.peerAddress === their.peerAddress;
@@ -338,7 +344,10 @@ export class PeerNetwork implements Network {
     return this.options.wipedPeerCheck.problem(their.replica, { ...their, view });
   }
 
-  /** Both sides have accepted an address check. It ends a connection to the incarnation that the peer has replaced. */
+  /**
+   * Handles the successful handshake of an address check. If it shows a newer incarnation of the peer, the connection
+   * to the older incarnation is closed.
+   */
   private onChecked(hello: PeerHello): PeerHello {
     const { wipedPeerCheck } = this.options;
     wipedPeerCheck.record(hello.replica, hello);
@@ -377,7 +386,7 @@ export class PeerNetwork implements Network {
     const purpose = purposeOf(request);
     if (purpose === undefined) return refuse(404, 'this port is for the other replicas of the cluster');
     const own = this.options.hello();
-    // This happens at every start, so it is not logged.
+    // Refuse peers while the data directory is still opening. That happens at every start, so it is not logged.
     if (own === null) return refuseUpgrade(socket, 503, 'this node is still opening its data directory');
     if (this.connector.isFull) return refuse(503, 'too many connections at once');
     if (purpose === 'lasting') return this.connector.accept(upgrade, own, purpose, this.listener(null, socket));
@@ -391,7 +400,7 @@ export class PeerNetwork implements Network {
 
   private dialOne(peer: Peer): void {
     const candidates = this.book.candidates(peer.replica);
-    // Try the best address twice, then take turns.
+    // Try the best address twice, and then rotate through all candidates.
     peer.address = candidates[Math.max(0, peer.failures - 1) % candidates.length] ?? null;
     if (this.closed || peer.address === null) return;
     this.options.metrics.countPeer('peer_dials_total', peer.name, 1);
@@ -445,7 +454,8 @@ export class PeerNetwork implements Network {
     const { endpoint } = hello;
     this.options.logger.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
     if (old !== null) this.options.zones?.disconnected(peer.replica);
-    // The newest connection wins, because only the other end can know that the old one is dead.
+    // Close the old connection in favour of the new one. The peer may have redialled because the old one is dead, which
+    // this end cannot know yet.
     old?.refuse({ code: 'replaced', message: 'replaced by a newer connection between the same replicas' });
   }
 

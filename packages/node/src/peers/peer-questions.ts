@@ -34,7 +34,10 @@ export class PeerQuestions {
     this.answerers.set(topic, answerer);
   }
 
-  /** For a topic that is asked and answered only over TLS, and so with the peer's certificate, in every `tlsMode`. */
+  /**
+   * Like `serve`, for a topic with secret content. It is exchanged only over TLS with a verified peer certificate,
+   * whatever `tlsMode` is.
+   */
   serveSecret(topic: string, answerer: Answerer): void {
     this.secretTopics.add(topic);
     this.serve(topic, answerer);

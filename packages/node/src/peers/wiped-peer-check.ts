@@ -24,7 +24,7 @@ const stored = z.strictObject({
 
 interface PeerHistory {
   readonly replicas: readonly (PeerRecord | null)[];
-  /** Absent in older files. */
+  /** The number of replicas with which the cluster was created. Absent in older files. */
   readonly founded?: number | undefined;
   readonly began?: string | undefined;
   readonly firstOp?: string | undefined;
@@ -38,9 +38,10 @@ const checksumOf = ({ replicas, founded, began, firstOp }: PeerHistory): string 
 };
 
 /**
- * The peer history. A replica's view never decreases, so one that reports a lower view than before has lost its data,
- * and must not rejoin under the same incarnation (Table H, replica replacement). The history is saved in the data
- * directory, so that it survives a stop of all nodes. It starts empty if that file is missing or damaged.
+ * Detects a peer whose data directory was wiped or rolled back, from each peer's last known incarnation and view. A
+ * replica's view never decreases, so one that reports a lower view than before has lost data, and must not rejoin under
+ * the same incarnation. This history is saved in the data directory, so that it survives a stop of all nodes. It starts
+ * empty if that file is missing or damaged.
  */
 export class WipedPeerCheck {
   private readonly file: SavedFile;

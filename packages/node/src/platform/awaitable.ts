@@ -1,6 +1,6 @@
 /**
- * A value that is usually ready. Promises are costly on a node, because containment's hooks run for each one, so the
- * path of a request makes one only if it has to wait.
+ * A value that is usually available at once. The request path creates a promise only if it has to wait, because the
+ * async hooks that track application code make every promise costly.
  */
 export type Awaitable<T> = T | Promise<T>;
 

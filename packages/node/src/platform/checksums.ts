@@ -36,8 +36,8 @@ const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const decodedAtOnceMin = 32;
 
 /**
- * What `Buffer.toString` calls. It takes a range of any byte array, and a view of that range would cost more than the
- * decoding.
+ * The internal method behind `Buffer.toString`. It decodes a range of any byte array directly, which avoids creating a
+ * view that would cost more than the decoding.
  */
 const utf8Slice: ((this: Uint8Array, start: number, end: number) => string) | undefined = Buffer.prototype.utf8Slice;
 
@@ -45,8 +45,8 @@ const utf8Slice: ((this: Uint8Array, start: number, end: number) => string) | un
 export const nodeDecodeText: DecodeText = (bytes, start, end) => {
   if (end - start < decodedAtOnceMin) return decodeUtf8(bytes, start, end);
   const lenient = end <= bytes.length ? utf8Slice?.call(bytes, start, end) : undefined;
-  // Accept the text if it has no replacement character. That character may stand for invalid bytes, but valid text can
-  // contain it too.
+  // Accept the fast decoder's result if it has no U+FFFD. Otherwise decode again strictly, because that character may
+  // stand for invalid bytes or be part of valid text.
   if (lenient?.includes('\uFFFD') === false) return lenient;
   try {
     return utf8.decode(bytes.subarray(start, end));

@@ -22,10 +22,15 @@ const bufferGrowth = { bytes: 44 * mebibyte, afterMs: 2000 } as const;
  * last.
  */
 const heapGrowth = { bytesMin: 48 * mebibyte, afterMs: 20_000 } as const;
-/** Checks are rare while buffers grow by less than `idleBytes` between two. */
+/**
+ * Memory is checked every `busyMs`, or only every `idleMs` while buffers grow by less than `idleBytes` between checks.
+ */
 const checks = { busyMs: 50, idleMs: 500, idleBytes: 131_072 } as const;
 
-/** Starts an incremental collection. `grownBytes` is at most the growth of buffers since the last. */
+/**
+ * Makes V8 start an incremental collection, by briefly allocating a large buffer. `grownBytes` is a lower bound on the
+ * growth of buffers since the last collection, and reduces that buffer's size.
+ */
 export function startCollection(grownBytes = 0): void {
   const sizeBytes = Math.max(mebibyte, triggerBytes - grownBytes);
   let trigger: ArrayBuffer;
@@ -49,7 +54,7 @@ function free(buffer: ArrayBuffer): void {
 }
 
 export interface EarlyCollectorOptions {
-  /** Both include garbage. */
+  /** Returns the bytes in use on the heap and in buffers, both including garbage. */
   readonly read: () => { readonly heapBytes: number; readonly bufferBytes: number };
   readonly collect: (grownBytes: number) => void;
 }
@@ -59,7 +64,10 @@ export class EarlyCollector {
   /** Whether a collection that it started has yet to end. */
   isCollecting = false;
   private readonly options: EarlyCollectorOptions;
-  /** The lowest readings since the last collection. Its garbage is freed gradually. */
+  /**
+   * The lowest readings since the last collection, from which growth is measured. The first reading would be too high,
+   * because garbage is freed gradually.
+   */
   private lowest = { heapBytes: Number.POSITIVE_INFINITY, bufferBytes: Number.POSITIVE_INFINITY };
   private collectedAtMs = performance.now();
   private lastBufferBytes = 0;

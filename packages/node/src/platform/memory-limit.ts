@@ -15,7 +15,8 @@ export function memoryLimitBytes(
 const defaultCacheBytesMin = 16 * 1_048_576;
 
 /**
- * Half of the memory is left to large queries, garbage, and the system's cache of files, which makes most misses cheap.
+ * The default size of the data cache. It leaves half of the memory to large queries, garbage, and the operating
+ * system's page cache, which makes most cache misses cheap.
  */
 export function defaultCacheBytes(memoryBytes: number, heapBytes: number): number {
   const fittingBytes = Math.min((memoryBytes - besideCacheBytes) / 2, heapBytes / heapPerBudgetByte);

@@ -96,7 +96,8 @@ export class ProcessHeap implements Heap {
   }
 
   private collected(): void {
-    // The young generation holds what was allocated since the collection, which is mostly garbage.
+    // Count only the old generation as live. The young one holds what was allocated since the collection, which is
+    // mostly garbage.
     const old = getHeapSpaceStatistics().filter((space) => !space.space_name.startsWith('new_'));
     this.liveBytes = old.reduce((bytes, space) => bytes + space.space_used_size, 0);
     const { waiting } = this;

@@ -2,21 +2,23 @@ import type { HostTimer, Timers } from '@kimberlite/host';
 import { DeferredWork } from './deferred-work.ts';
 
 /**
- * Timers of background work. They wait a little for the process to wake anyway, which costs more than most of the work.
+ * Timers of background work. They may fire a little late, when the process wakes for another reason, because a wake-up
+ * of their own would cost more than most of their work.
  */
 const backgroundTimers: readonly HostTimer[] = ['ping', 'audit', 'scrub'];
 /** How long a background timer may wait: longer than the interval between an idle primary's heartbeats. */
 export const backgroundSlackMs = 75;
-/** Shorter delays pace work that is under way, and get no slack. */
+/** A background timer with a shorter delay than this fires on time, because it paces work that is already under way. */
 const backgroundDelayMsMin = 250;
 /**
- * The audit yields to a busy event loop: its next slice waits this multiple of the time by which the last was late, up
- * to a limit.
+ * Slows the background audit of the state on a busy node. If a slice started more than `lateMsMin` late, the next waits
+ * `factor` times the excess, up to `msMax`.
  */
 const auditYield = { factor: 8, lateMsMin: 2, msMax: 100 } as const;
 /**
- * While calls follow each other within `gapMsMax`, the audit has the pace of a busy event loop, and each slice starts
- * when a call waits anyway. If no call comes within `graceMs`, the slice starts without one.
+ * Keeps the background audit of the state from delaying sequential calls. While calls arrive within `gapMsMax` of each
+ * other, an audit slice runs only every `everyMs`, at a moment when a call is waiting anyway. If no call comes within
+ * `graceMs`, the slice runs regardless.
  */
 const auditBetweenCalls = { gapMsMax: 10, everyMs: 125, graceMs: 25 } as const;
 
@@ -26,7 +28,7 @@ interface Armed {
   wakeMs: number;
   setMs: number;
   dueMs: number;
-  /** See `hold`. 0 if it is not held. */
+  /** The time before which the timer must not fire, as set by `hold`. 0 if it is not held. */
   heldUntilMs: number;
   /** Whether it may wait `backgroundSlackMs` longer. */
   readonly hasSlack: boolean;
@@ -45,7 +47,7 @@ interface Allowance {
 
 /**
  * One timer per name. A due timer fires only after the sockets have been read once more, so that heartbeats that
- * arrived during a process stall are handled before the timeout (pitfall 28: a timeout despite heartbeats).
+ * arrived during a process stall are handled before the timeout (pitfall 28 in sim/PITFALLS.md).
  */
 export class NodeTimers implements Timers {
   readonly deferred: DeferredWork = new DeferredWork();
@@ -68,7 +70,8 @@ export class NodeTimers implements Timers {
     const nowMs = performance.now();
     const dueMs = nowMs + delayMs;
     const before = this.armed.get(timer);
-    // Every heartbeat postpones a timeout. Keep the platform's timer until it comes close enough to wake the process.
+    // When a timer is only postponed, as by every heartbeat, update its due time and keep the existing `setTimeout`,
+    // which is cheaper. Replace that only when it is about to wake the process for nothing.
     if (
       before !== undefined &&
       before.delayedMs === undefined &&
@@ -142,8 +145,8 @@ export class NodeTimers implements Timers {
   };
 
   /**
-   * For the next `forMs`, a timeout waits `delayMs` longer than it was set to. That ends early if it fires all the
-   * same.
+   * For the next `forMs`, this timer fires `delayMs` later than it was set to. The allowance ends early once the timer
+   * fires.
    */
   allowDelay(timer: HostTimer, delayMs: number, forMs: number): void {
     const nowMs = performance.now();
@@ -151,7 +154,7 @@ export class NodeTimers implements Timers {
     this.allowances.set(timer, [...longer, { delayMs, untilMs: nowMs + forMs }]);
   }
 
-  /** Postpones a due timer and returns true if an allowance says so. */
+  /** Postpones a due timer if `allowDelay` has granted it more time. Returns whether it did. */
   private delay(timer: HostTimer, armed: Armed): boolean {
     const delayMs = this.allowances.get(timer)?.find(({ untilMs }) => untilMs > armed.dueMs)?.delayMs;
     const { delayedMs = 0 } = armed;
@@ -181,7 +184,10 @@ export class NodeTimers implements Timers {
     this.backgroundDueMs = Math.min(...dueMs);
   }
 
-  /** Fires a due timer without waiting for the sockets. Never use it for a timeout. Returns whether it fired. */
+  /**
+   * Fires a due timer without waiting for the sockets. Never use it for a failure timeout, which an unread heartbeat
+   * might reset. Returns whether it fired.
+   */
   fireIfDue(timer: HostTimer): boolean {
     const handle = this.armed.get(timer);
     if (handle === undefined || performance.now() < earliestMs(handle)) return false;

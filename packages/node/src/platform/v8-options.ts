@@ -8,18 +8,22 @@ import { setFlagsFromString } from 'node:v8';
 const fewerCollections = '--heap-growing-percent=300';
 
 /**
- * After one burst, V8 would allocate the records of all later requests in the old generation, although they die young.
+ * Turns off pretenuring. After one burst, V8 would otherwise allocate the objects of all later requests in the old
+ * generation, although they are short-lived.
  */
 const youngRequests = '--no-allocation-site-pretenuring';
 
-/** V8 would discard the code of view changes and of the primary on a backup, and compile it again while writes wait. */
+/**
+ * Keeps the bytecode of unused functions. On a backup, V8 would otherwise discard the code for view changes and for the
+ * primary's role, and compile it again during a failover.
+ */
 const keptCode = '--no-flush-bytecode';
 
 /**
- * Options by V8's major version. Those written out here compile a function after fewer calls: most of the request path
- * runs once per op, so by default it is interpreted for thousands of ops. Version 11 gets only baseline code early,
- * because its one optimizer is slow: after a failover or a move, it would take the cores that the backlog needs. V8
- * prints an error for an option that it does not know, so later versions keep their defaults.
+ * Options by V8's major version. The `sparkplug`, `maglev` and `turbofan` options compile a function after fewer calls:
+ * most of the request path runs once per op, so by default it is interpreted for thousands of ops. Version 11 gets only
+ * baseline code early, because its one optimizer is slow: after a failover or a move, it would take the cores that the
+ * backlog needs. V8 prints an error for an option that it does not know, so later versions keep their defaults.
  */
 const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
   11: [fewerCollections, keptCode, youngRequests, '--always-sparkplug'],

@@ -31,7 +31,7 @@ export interface NodeReleasesOptions {
   readonly closed: AbortSignal;
 }
 
-/** One deploy's request to load its release. */
+/** A deploy's request to load its release as a test, before the release is activated. */
 interface Trial {
   readonly id: string;
   readonly position: number;
@@ -49,15 +49,21 @@ const retryMs = { min: 2000, max: 60_000 } as const;
  * is only slow asks again after its migration.
  */
 const trialMsMax = 900_000;
-/** After this, a deploy must ask again. It is well within the timeout of an operator's action. */
+/**
+ * How long a node waits for a release to load before it tells the deploy to ask again. It is well within the timeout of
+ * an admin request.
+ */
 const answerMsMax = 5000;
-/** How long an HTTP request or an action waits for the release, and how many may. */
+/** While the release is loading, at most `countMax` HTTP requests and actions wait for it, each for at most `msMax`. */
 const held = { msMax: 30_000, countMax: 10_000 } as const;
 
 const code = 'release-load-failed';
 const notYet = (reason: string): ReleaseAnswer => ({ ok: false, reason, again: true });
 
-/** Keeps a node's functions and site at the release in force, and loads the next one on trial. */
+/**
+ * Keeps a node's functions and static site at the active deployed release, and test-loads the next release before a
+ * deploy activates it.
+ */
 export class NodeReleases {
   /** Why the node serves neither functions nor the site, or null. */
   problem: string | null = 'this node is catching up, and does not know the release in force yet';
@@ -90,7 +96,7 @@ export class NodeReleases {
     setTimeout(() => this.start(), this.problem === null ? checkMs.serving : checkMs.waiting).unref();
   }
 
-  /** Call it after each op that has effects. */
+  /** Checks whether the active release has changed. Call it after each op that has effects. */
   noteApplied(): void {
     if (this.seen !== null) queueMicrotask(this.checkIfChanged);
   }
@@ -104,7 +110,7 @@ export class NodeReleases {
     return this.failure === null || this.problem === null ? [] : [{ code, message: this.problem }];
   }
 
-  /** Null until the replica has caught up. */
+  /** Describes the stored releases. Resolves with null until the replica has caught up. */
   async list(): Promise<ReleaseList | null> {
     const head = this.state.head();
     return head && listReleases(head, this.state.readChunk);
@@ -126,8 +132,8 @@ export class NodeReleases {
   }
 
   /**
-   * Tells a deploy whose last write has this position whether its release has loaded: on trial if it is pending, or
-   * else for good.
+   * Tells a deploy whether its release has loaded on this node: as a test if the release is still pending, or else as
+   * the active one. It first waits for the replica to apply `position`, that of the deploy's last write.
    */
   async answer(id: string, position: number): Promise<ReleaseAnswer> {
     for (const untilMs = performance.now() + answerMsMax; ; await sleep(checkMs.waiting)) {

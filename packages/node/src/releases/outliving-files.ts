@@ -2,11 +2,13 @@ import { isHashedAsset } from '../site/hashed-names.ts';
 import { isPageFile, type SiteDirectory } from '../site/site.ts';
 import type { Head, Withdrawal } from './release-format.ts';
 
-// A release that is not in force goes on serving files for the pages that are still open. These rules say which.
+// A replaced release keeps serving some of its site's files, because pages that are still open in browsers may request
+// them. These rules decide which.
 
 /**
- * Which files a release stops serving once it is not in force. An operator's withdrawal decides. Without one, the files
- * without a hash are withdrawn if `hasEdition` is set, and none otherwise.
+ * Which files a release stops serving once it is replaced. An operator's explicit withdrawal takes precedence.
+ * Otherwise, files without a content hash in their name are withdrawn if the module's edition includes
+ * `withdrawn-files` (`hasEdition`), and none if it does not.
  */
 export const withdrawalOf = ({ withdrawn }: Head, id: string, hasEdition: boolean): Withdrawal | undefined =>
   withdrawn?.[id] ?? (hasEdition ? 'unhashed' : undefined);

@@ -5,8 +5,8 @@ import type { ReleaseChange } from './release-format.ts';
 import { encodeSchemaExports } from './schema-exports.ts';
 
 /**
- * Encodes a module's schema, or an empty one if that fails. A module from the node's configuration has had no trial, so
- * its exports may not be serializable.
+ * Encodes a module's schema, or an empty one if that fails. A module from the node's configuration was never checked by
+ * a deploy, so its exports may not be serializable.
  */
 function schemaOf({ exports }: LoadedFunctions): string {
   try {

@@ -75,8 +75,8 @@ export class ReleaseFiles {
     await mkdir(this.root, { recursive: true });
     // The loader names files by their real paths.
     const directory = join(await realpath(this.root), shortId(id));
-    // The releases of an earlier process share equal files through links, so their space is freed only by removing all
-    // of them.
+    // Remove all releases that an earlier process has unpacked. They share identical files through hard links, so
+    // removing only some might free no space.
     await this.removeOthers([...this.unpacked.keys()]);
     const names = new Set(
       manifest.files.flatMap(({ path }) => (path.startsWith('site/') ? path.slice('site/'.length) : [])),

@@ -5,7 +5,10 @@ import { nodeHasher } from '../platform/checksums.ts';
 // The rows of `$releases`, which are a stored format. Apart from `head`, each is a chunk that is named by its hash. A
 // release's id names the chunk that lists the chunks of its manifest.
 
-/** The release in force and the earlier ones, whose scripts open pages may still ask for. */
+/**
+ * How many releases are kept, including the active one. Pages that are still open may request the scripts of earlier
+ * ones.
+ */
 export const releasesKept = 5;
 /** The size limit of one release. The kept releases and one more must fit `releasesBytesMax`. */
 export const releaseBytesMax = 268_435_456;
@@ -25,11 +28,11 @@ export type Withdrawal = (typeof withdrawals)[number];
 const headSchema = z.object({
   /** The release in force, and then the others, starting with the one that was in force most recently. */
   kept: hashes,
-  /** Where successive rollbacks lead. */
+  /** The ids of the releases that successive rollbacks would activate. */
   earlier: hashes,
   /** The release that a deploy is uploading or trying. */
   pending: hashes.element.nullable(),
-  /** By release, from protocol version 6 on. */
+  /** For each release id, the files that an operator has withdrawn from serving. Present from protocol version 6 on. */
   withdrawn: z.record(hashes.element, z.enum(withdrawals)).optional(),
 });
 
@@ -61,7 +64,10 @@ export type ReadChunk = (name: string) => Promise<Uint8Array>;
 export interface ReleaseChange {
   /** The running module's `schema`, or null if the node runs none. */
   readonly outgoingSchema: string | null;
-  /** Whether each module's edition makes a conflict between the two need `--force`. */
+  /**
+   * For the running module and the new one, whether its `edition` requires `--force` to deploy despite a schema
+   * conflict between the two.
+   */
   readonly isGuarded: { readonly outgoing: boolean; readonly incoming: boolean };
 }
 
@@ -101,7 +107,7 @@ export interface PackedRelease {
   readonly chunks: ReadonlyMap<string, Uint8Array>;
 }
 
-/** Equal contents give an equal id. */
+/** Splits a release into chunks that are named by their hash. Equal contents give the same release id. */
 export function packRelease(
   { entry, imports }: Omit<Manifest, 'files'>,
   contents: ReadonlyMap<string, Uint8Array>,

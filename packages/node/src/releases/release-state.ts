@@ -11,7 +11,7 @@ const retryMs = 50;
 export class ReleaseState {
   private readonly replica: () => Replica<unknown> | undefined;
   private readonly closed: AbortSignal;
-  /** The end of the log when the replica first was in step with a primary. */
+  /** The last op in the log when this replica first caught up with a primary. Null until then. */
   private startOp: number | null = null;
   private seen: { readonly table: unknown; readonly head: Head } | null = null;
 
@@ -20,7 +20,10 @@ export class ReleaseState {
     this.closed = closed;
   }
 
-  /** Null until the replica has caught up once, because its state may name a release that has long been replaced. */
+  /**
+   * Returns the `head` row, which lists the active and kept releases. Null until the replica has caught up once,
+   * because until then the row may name a release that was replaced long ago.
+   */
   head(): Head | null {
     const state = this.state();
     if (state === null || (this.seen === null && !this.hasCaughtUp())) return this.seen?.head ?? null;

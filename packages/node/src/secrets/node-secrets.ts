@@ -57,7 +57,10 @@ export class NodeSecrets {
     this.putInForce(secrets);
   }
 
-  /** Reads the file again. Null if the environment stays as it is. End one change before asking for the next. */
+  /**
+   * Rereads the secrets file, and returns the pending change, or null if there is none to apply. Call `accept` or
+   * `refuse` on one change before asking for the next.
+   */
   reread(logger: Logger): SecretsChange | null {
     const previous = this.inForce;
     let next: Secrets;
@@ -81,7 +84,8 @@ export class NodeSecrets {
       refuse: (problem) => {
         replaceIn(process.env, next, previous);
         const redacted = redactSecrets(problem, new Set([...next.values.values(), ...previous.values.values()]));
-        // By the digest, `kimberlite env` tells the refusal of its own change from an earlier one.
+        // Include the digest of the refused secrets, so that `kimberlite env` can tell whether the warning is about its
+        // own change or an earlier one.
         this.warn(`with those of digest ${secretsDigest(next)}, ${redacted}`, logger);
         return redacted;
       },
@@ -92,7 +96,7 @@ export class NodeSecrets {
     return [...this.inForce.values.keys()];
   }
 
-  /** Removes the values in force from a short text. */
+  /** Redacts the current secret values from a short text. */
   readonly mask = (text: string): string => redactSecrets(text, this.inForce.values.values());
 
   warnings(): readonly StatusWarning[] {

@@ -25,7 +25,7 @@ const bytesOf = (name: string, value: string): number => Buffer.byteLength(`${na
 export function problemOfSecrets(values: SecretValues): string | null {
   let total = 0;
   for (const [name, value] of values) {
-    // systemd refuses the whole file for one of these.
+    // Refuse NUL, lone surrogates and noncharacters, because any of them makes systemd reject the whole file.
     if (/[\0\p{Surrogate}\p{Noncharacter_Code_Point}]/u.test(value))
       return `the value of ${name} is not text; encode it, for example with base64`;
     const bytes = bytesOf(name, value);
@@ -82,8 +82,8 @@ export function formatSecrets({ values, salt }: Secrets): string {
 }
 
 /**
- * Lets nodes be compared. A reader could test guesses against a plain hash, so the values count only if there is a
- * salt.
+ * A short digest that shows whether two nodes have the same secrets. Without a salt it covers only the names, because a
+ * reader could test guessed values against an unsalted hash.
  */
 export function secretsDigest({ values, salt }: Secrets): string {
   const entries = sorted(values).map(([name, value]) => (salt === '' ? name : [name, value]));

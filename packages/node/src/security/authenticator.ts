@@ -103,7 +103,8 @@ export class Authenticator {
     if (this.recent.get(token) === login) return ok(login);
     if (this.recentBytes > generationBytesMax)
       [this.older, this.recent, this.recentBytes] = [this.recent, new Map(), 0];
-    // A copy, because a slice would keep all the headers of its request in memory.
+    // Copy the token before caching it. It may be a slice of a string that would keep all its request's headers in
+    // memory.
     this.recent.set(structuredClone(token), login);
     this.recentBytes += token.length + (login.credentials?.caller.signIn?.claims.length ?? 0) + entryBytes;
     return ok(login);

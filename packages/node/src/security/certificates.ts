@@ -12,7 +12,7 @@ export interface Certificates {
   /** For the client and admin ports. */
   readonly server: SecureContextOptions;
   readonly peer: SecureContextOptions;
-  /** `peer`, compiled for dialling. */
+  /** The `peer` options as a ready-made context for outgoing connections. */
   readonly dialContext: SecureContext;
   /** The validity of the certificate that expires first, including the CA's, in milliseconds since 1970. */
   readonly validity: Validity;

@@ -69,7 +69,10 @@ export class IdentityProvider {
     metrics.watchGauge('provider_keys_expiry_timestamp_seconds', () => keys.expiresAtMs && keys.expiresAtMs / 1000);
   }
 
-  /** Call it once the log is open. An unformatted directory must stay empty, or `recover` would refuse it. */
+  /**
+   * Allows saving the key set to the data directory. Call it only once the log is open, because `kimberlite recover`
+   * refuses an unformatted directory that is not empty.
+   */
   startSaving(): void {
     this.maySave = true;
     this.save();
@@ -93,7 +96,10 @@ export class IdentityProvider {
     return this.saving;
   }
 
-  /** A missing or damaged file only means that logins depend on the next fetch. */
+  /**
+   * Reads the key set that an earlier run has saved. Returns undefined if the file is missing or damaged, and logins
+   * then depend on the next fetch.
+   */
   private readSaved(): FetchedKeys | undefined {
     try {
       const saved = this.path === null ? undefined : savedKeys.parse(JSON.parse(readFileSync(this.path, 'utf8')));

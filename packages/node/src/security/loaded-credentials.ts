@@ -28,7 +28,7 @@ interface Reloading {
 }
 
 interface LoadedKeys extends LoadedBundle {
-  /** By fingerprint, since the node started. */
+  /** The subjects whose tokens each key has verified since the node started, by the key's fingerprint. */
   readonly uses: Readonly<Record<string, readonly TokenUse[]>>;
 }
 

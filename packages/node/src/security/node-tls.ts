@@ -20,7 +20,10 @@ export interface NodeTlsOptions {
   readonly peerName: string;
   /** Read for each connection, so that reloaded certificates take effect. */
   readonly certificates: () => Certificates;
-  /** The certificate of the HTTPS port. Until there is one, that port shows the client port's. */
+  /**
+   * Returns the ACME certificate for the HTTPS port. Until one is issued, that port presents the client port's
+   * certificate.
+   */
   readonly publicCertificate?: (() => SecureContextOptions | undefined) | undefined;
   readonly logger: Logger;
 }
@@ -63,7 +66,7 @@ export const isPublic = (socket: Socket): boolean => publicSockets.has(wrapped.g
 
 /** Ends a connection with a TCP reset, which the caller cannot take for an orderly close. */
 export function resetConnection(socket: Socket): void {
-  // Once a socket has begun to shut down, a reset would fail and leave its descriptor open.
+  // Simply destroy a socket that has begun to shut down, because a reset would fail and leave its descriptor open.
   if (socket.destroyed || (socket.writableEnded && socket.writableLength === 0)) socket.destroy();
   else (wrapped.get(socket) ?? socket).resetAndDestroy();
 }
@@ -143,7 +146,8 @@ export class NodeTls {
   }
 
   /**
-   * Options for dialling a peer; null to dial in plain text. A client that came over TLS is never forwarded without.
+   * The TLS options for dialling a peer, or null to dial in plain text. Pass `forwardsEncrypted` when forwarding a
+   * client that came over TLS, which forces TLS in every mode.
    */
   dialOptions(forwardsEncrypted = false): ConnectionOptions | null {
     if (this.options.mode === 'allow' && !forwardsEncrypted) return null;
@@ -195,7 +199,7 @@ export class NodeTls {
       socket.destroy();
       if (error.code !== 'ECONNRESET') this.warn(`a TLS handshake failed on the ${port} port: ${error.code}`);
     });
-    // Without tickets, every peer connection presents its certificate again.
+    // Disable session tickets on the peer port, so that every peer connection must present its certificate.
     const secureOptions = constants.SSL_OP_NO_RENEGOTIATION | (isPeer ? constants.SSL_OP_NO_TICKET : 0);
     let inUse: SecureContextOptions | undefined;
     return (socket) => {
@@ -217,7 +221,8 @@ export class NodeTls {
       if (port !== 'client' || socket.bytesRead < openingBytesMin) return destroy();
       deadline = setTimeout(destroy, openingTimeoutMs - tlsHandshakeTimeoutMs).unref();
     };
-    // The sockets are read first, so that what arrived while this process was stalled still counts.
+    // Expire only after the sockets have been read, so that bytes which arrived while this process was stalled still
+    // count.
     let deadline = setTimeout(() => setImmediate(expire), tlsHandshakeTimeoutMs).unref();
     const done = (): void => {
       clearTimeout(deadline);

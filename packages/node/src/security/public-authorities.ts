@@ -5,7 +5,7 @@ function extraAuthorities(): string {
   try {
     return readFileSync(process.env['NODE_EXTRA_CA_CERTS'] ?? '', 'utf8');
   } catch {
-    // The variable is unset, or Node has warned of its file.
+    // The variable is unset, or its file is unreadable, which Node.js has already reported.
     return '';
   }
 }

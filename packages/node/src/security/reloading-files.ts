@@ -5,7 +5,7 @@ import { err, type Result } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
 import { StartError } from '../platform/start-error.ts';
 
-/** Some files that make up one value. */
+/** Describes a value that is parsed from several files together, such as a certificate and its key. */
 export interface FileSource<T> {
   /** For messages, such as "TLS certificates". */
   readonly name: string;
@@ -71,7 +71,10 @@ export class ReloadingFiles<T> {
     this.timer = undefined;
   }
 
-  /** Null if the files hold what is in use. Invalid files are parsed each time: a certificate can become valid. */
+  /**
+   * Reads and parses the files, or returns null if their contents are already in use. Invalid files are parsed again
+   * each time, because a certificate's validity period may have begun.
+   */
   private async readChanged(): Promise<Result<T, string> | null> {
     const texts: string[] = [];
     try {

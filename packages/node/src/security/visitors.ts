@@ -21,7 +21,8 @@ export interface VisitorsOptions {
 }
 
 /**
- * Many people can share an address, so it may exceed its default limits until visitors hold this part of a capacity.
+ * The default per-address limits apply only once visitors (callers without a token) together use this fraction of a
+ * capacity, because many people can share one address.
  */
 export const pressureShare = 3 / 4;
 /** The connections allowed for the visitors of one address. Each open page uses two. */
@@ -29,11 +30,14 @@ export const visitorConnectionsDefault = 128;
 /** Visitors may have this share of `clientsMax` as connections, in addition to those of other clients. */
 export const connectionShare = 1 / 2;
 /**
- * The share of the file descriptors for visitors' connections. Forwarding as many takes two more for each, so visitors
- * use about half at most.
+ * The fraction of the file descriptors for anonymous connections that this node serves. It may forward as many again at
+ * two descriptors each, so they use about half of all descriptors at most.
  */
 const descriptorShare = 1 / 6;
-/** Bytes of the unfinished frames of all visitors, beyond which a connection may hold only a small one. */
+/**
+ * Once the incomplete WebSocket frames of all anonymous connections exceed `total` bytes, each connection may buffer
+ * only `small` bytes.
+ */
 export const partialBytesMax = { total: 67_108_864, small: 16_384 } as const;
 /** The headers of a client's WebSocket frames: exactly for a control frame, and at most for a message. */
 const headerBytes = { control: 6, message: 14 } as const;
@@ -103,13 +107,16 @@ export class Visitors {
 
   /**
    * The address of a connection before its first request. Without a PROXY header, each connection of a trusted proxy
-   * counts as one.
+   * counts as a separate address.
    */
   peerOf(socket: Socket): string {
     return addressOf({ socket, headers: {} } as HttpRequest, this.proxies);
   }
 
-  /** For a caller without a token. Undefined where it is refused, or has full access. */
+  /**
+   * The anonymous credentials for a caller without a token. Undefined if anonymous access does not apply: either tokens
+   * are not required, so the caller has full access, or no tenant is public, so it is refused.
+   */
   credentialsOf(address: string): Credentials | undefined {
     if (this.options.authMode !== 'require' || this.tenants.size === 0) return undefined;
     return { caller: visitorAt(address), isVerified: true };

@@ -14,11 +14,14 @@ import { readPart, type SiteFile } from './site-file.ts';
 
 /** Memory for compressed copies. Beyond it, further files are sent as they are. */
 const cacheBytesMax = 67_108_864;
-/** What an entry counts for without its copies. */
+/** The bytes that each cache entry is charged in addition to its compressed copies. */
 const entryBytes = 1024;
 /** A full cache starts afresh at most this often, so that a larger site is not compressed for every request. */
 const clearAfterMs = 600_000;
-/** The files that are compressed. A smaller one fits a packet, and a larger one would crowd out the rest. */
+/**
+ * The range of file sizes that are compressed. A smaller file fits in one packet, and a larger one would take too much
+ * of the cache.
+ */
 const compressedBytes = { min: 1024, max: 33_554_432 } as const;
 /** Bytes hashed in one event-loop iteration. */
 const hashedBytesMax = 262_144;
@@ -26,9 +29,9 @@ const hashedBytesMax = 262_144;
 const brotliOptions = { params: { [constants.BROTLI_PARAM_QUALITY]: 6 } };
 
 export interface Content {
-  /** Depends only on the bytes, so it is equal on all nodes and across releases. */
+  /** A hash of the file's content, used as its ETag. It is equal on all nodes and across releases. */
   readonly hash: string;
-  /** By content encoding, the preferred one first. */
+  /** The compressed copies by content encoding, the preferred one first. */
   readonly copies: Readonly<Record<string, Buffer>>;
 }
 
@@ -42,7 +45,7 @@ async function hashOf(file: SiteFile): Promise<string> {
 /** Hashes and compresses each version of a file once, on its first request. */
 export class ContentCache {
   private readonly entries = new Map<string, Promise<Content>>();
-  /** Compression runs on Node's threads, and must leave the others to the log. */
+  /** Allows one compression at a time, so that the rest of Node's thread pool stays free for log writes. */
   private readonly compressions = new Slots(1);
   private bytes = 0;
   private clearedMs = Number.NEGATIVE_INFINITY;

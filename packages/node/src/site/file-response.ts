@@ -26,7 +26,8 @@ function rangesOf(header: string, size: number): ReturnType<typeof parseRange> |
     .filter((range) => range !== '');
   const isLongSuffix = (range: string): boolean => /^-\d+$/.test(range) && -Number(range) > size;
   if (!ranges.some(isLongSuffix)) return parseRange(size, `bytes=${ranges.join()}`, { combine: true });
-  // `Content-Range` cannot describe an empty file.
+  // A suffix longer than the file selects all of it. For an empty file, ignore the range, because `Content-Range`
+  // cannot describe it.
   return size === 0 ? [] : parseRange(size, 'bytes=0-');
 }
 

@@ -1,5 +1,6 @@
-// Bundlers name a file by a hash of its content. Only the name can tell, and a hash may happen to spell a word, so each
-// of the two questions here errs on its own safe side.
+// Guesses from a file's name whether a bundler has put a content hash into it, as in `index-B3xk9aQz.js`. A hash can
+// look like a word, so the guess can be wrong. `isImmutable` and `isHashedAsset` each resolve doubt in the direction
+// that is safe for them.
 
 /** Frameworks write only hashed names into these directories. */
 const hashedDirectory = /^(_next\/static|_app\/immutable|_astro)\//;
@@ -27,7 +28,8 @@ function readsAsWords(text: string): boolean {
     /\d/.test(part) || abbreviation.test(part) || (part.length > 1 && pronounceable.test(part));
   const others = parts.filter((part) => !isWord(part));
   if (others.length === 0) return parts.length <= 4;
-  // A long word, a year or two separators outweigh one unknown abbreviation, as in `QRReader` and `pt-BR-v2`.
+  // A name with an unknown abbreviation still counts as words if it also has a long word, a year or a locale, as in
+  // `QRReader` and `pt-BR-v2`.
   const hasLongWord = parts.some((part) => /^([A-Za-z][a-z]{3,}|(19|20)\d\d)$/.test(part) && isWord(part));
   return (hasLongWord && others.length === 1 && parts.length <= 3) || /(^|[_-])[a-z]{2}[_-][A-Z]{2}([_-]|$)/.test(text);
 }
@@ -56,8 +58,9 @@ export function isImmutable(name: string): boolean {
 }
 
 /**
- * Whether a page that is open may still load the file after its release. In doubt a script or a style counts, because
- * the page would fail without it, and other files do not, because they may be private.
+ * Whether the file is a bundled asset that an open page may still request after its release was replaced. In doubt, a
+ * script or a style counts as one, because the page would break without it. Other files do not, because they may be
+ * private.
  */
 export function isHashedAsset(name: string): boolean {
   if (hashedDirectory.test(name)) return true;

@@ -17,8 +17,9 @@ export function nameOfPath(path: string): string | null {
 export const isFileName = (name: string): boolean => !/\\|\/\/|\/\.(?!well-known\/)/.test(`/${name}`);
 
 /**
- * The path under which the file is served, if a request has found it under another. A disk takes `%2F` for a separator
- * and may ignore case. Routes do neither, so such a spelling would pass a route that guards the file.
+ * Returns the file's canonical URL path if the request spelled it differently, or else null. The file lookup decodes
+ * `%2F` to a separator and may ignore case. Route matching does neither, so such a spelling could bypass a route that
+ * guards the file.
  */
 export function properPath(path: string, name: string, fileName: string): string | null {
   // Relative links in a directory's page need the slash.
@@ -43,12 +44,13 @@ function hasFileEnding(name: string): boolean {
 export function wantsPage(name: string, headers: IncomingHttpHeaders): boolean {
   if (name.startsWith('.')) return false;
   const { accept = '*/*', 'sec-fetch-dest': destination } = headers;
-  // A page may have any path, such as /tags/node.js. Without TLS, a browser marks a navigation only with the second
-  // header.
+  // Treat a browser navigation as a page request even if its path looks like a file, as /tags/node.js does. Without
+  // TLS, browsers omit `Sec-Fetch-Dest` and send only `Upgrade-Insecure-Requests`.
   const isNavigation = destination === 'document' || headers['upgrade-insecure-requests'] === '1';
   if (isNavigation && !isImmutable(name)) return true;
   if (/\.([cm]?js|css|map|wasm)$/i.test(name)) return false;
   if (accept.includes('text/html')) return true;
-  // Link previews and curl accept anything. So does a page's `fetch`, but the browser marks it.
+  // Also serve the page to link previews and curl, which accept any type. A script's `fetch` accepts any type too, but
+  // is excluded by its `Sec-Fetch-Dest` header.
   return accept === '*/*' && destination === undefined && isFileName(name) && !hasFileEnding(name);
 }

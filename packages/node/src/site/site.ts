@@ -7,8 +7,8 @@ export const isPageFile = (name: string): boolean => /\.html?$/i.test(name);
 export interface SiteDirectory {
   readonly path: string;
   /**
-   * All of its files, if they never change. A request for a route or a page without a file then costs no file
-   * operation.
+   * The names of all files in the directory, if they never change. A request for any other path then needs no disk
+   * access.
    */
   readonly names?: Pick<ReadonlySet<string>, 'has'>;
 }
@@ -40,7 +40,10 @@ export class Site {
     return this.current === undefined;
   }
 
-  /** `isWanted` turns false once the caller has left. */
+  /**
+   * Finds the file that a request names, or resolves with null. It gives up once `isWanted` returns false, which means
+   * that the client has disconnected.
+   */
   async find(name: string, isWanted: () => boolean): Promise<SiteFile | null> {
     const { current, released } = this;
     if (current === undefined || !isFileName(name)) return null;

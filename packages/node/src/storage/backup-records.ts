@@ -3,7 +3,10 @@ import type { LogHold } from '@kimberlite/log';
 import { z } from 'zod';
 import { SavedFile } from '../platform/saved-file.ts';
 
-/** The default limit on held log. It fits two million small ops, each of which takes a block of 4 KiB. */
+/**
+ * The default limit on the log that a node retains for archivers that have not copied it yet. It fits two million small
+ * ops, each of which takes a block of 4 KiB.
+ */
 const holdBytesDefault = 8 * 2 ** 30;
 /** The most archives that are remembered. One more replaces the archive that has been silent longest. */
 const archivesMax = 64;
@@ -29,11 +32,17 @@ const knownArchive = z.object({
   isStopped: z.boolean(),
   token: z.object({ expiresAtMs: z.number(), renewAtMs: z.number() }).nullable(),
   archiver: z.string().optional(),
-  /** Set if archivers take turns. */
+  /**
+   * If several archivers share a store: its id, and the generation of the archiver that writes to it, which rises with
+   * each takeover.
+   */
   term: z.object({ store: z.string(), generation: count }).optional(),
   /** When the archive last had the whole log, and how much later it counts as behind. */
   current: z.object({ atMs: z.number(), lagMsMax: z.number() }).optional(),
-  /** Set if the archiver verifies on a schedule. */
+  /**
+   * The state of the archive's scheduled verification, if it has one: when the next is overdue, when the last ran, and
+   * the damage found.
+   */
   verification: z.object({ overdueAtMs: z.number(), atMs: count.nullable(), damage: z.string().nullable() }).optional(),
 });
 export type KnownArchive = z.infer<typeof knownArchive>;
@@ -43,7 +52,7 @@ export interface KnownArchiver extends Pick<KnownArchive, 'location' | 'reported
   readonly name: string;
   readonly isStandby: boolean;
   readonly problem: string | undefined;
-  /** The path of a backup of unsent ops on its host. */
+  /** The path of a local backup on the archiver's host that holds ops which never reached the remote store. */
   readonly unsent: string | undefined;
   /** Since when it has had this role. */
   readonly sinceMs: number;
@@ -150,7 +159,10 @@ export class BackupRecords implements LogHold {
     this.file.save();
   }
 
-  /** The op may decrease: an archiver fetches ops again when it finds its own copy damaged. */
+  /**
+   * Records an archiver's report on its archive. The reported op may decrease, because an archiver fetches ops again if
+   * its own copy is damaged.
+   */
   noteArchive({ tokenExpiresAtMs, ...report }: Reported<KnownArchive>, nowMs: number): void {
     const before = this.archives.find(({ id }) => id === report.id);
     const token = tokenExpiresAtMs === undefined ? null : tokenAfter(before?.token ?? null, tokenExpiresAtMs, nowMs);

@@ -14,7 +14,7 @@ export interface DataDirectory {
   readonly disk: Disk;
   /** Measures the writes through `disk`. Absent if the data is in memory. */
   readonly meter?: DiskMeter;
-  /** Set when the lock does not hold across containers. */
+  /** A warning for the operator if the directory's lock does not exclude nodes in other containers. */
   readonly lockWarning: string | undefined;
   /** Reports what other processes have done to the files since the directory was opened, until it is closed. */
   readonly watch: (listener: StorageListener) => void;

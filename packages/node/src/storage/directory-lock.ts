@@ -14,7 +14,7 @@ import { flock, isFlocked } from './flock.ts';
 
 export interface DirectoryLock {
   readonly release: () => Promise<void>;
-  /** Set when the lock does not hold across containers. */
+  /** A warning for the operator if the lock does not exclude nodes in other containers. */
   readonly warning?: string;
 }
 
@@ -83,7 +83,7 @@ function listen(name: string): Promise<Result<net.Server, NodeJS.ErrnoException>
       socket.end(`${process.pid}`, () => socket.destroy());
     });
     server.once('error', (cause: NodeJS.ErrnoException) => resolve(err(cause)));
-    // Exclusive: otherwise the workers of a node cluster would share the name.
+    // Listen with `exclusive`, or workers of Node's `cluster` module would share the socket and all get the lock.
     server.listen({ path: name, exclusive: true }, () => {
       server.unref();
       resolve(ok(server));

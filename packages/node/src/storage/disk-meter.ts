@@ -7,7 +7,10 @@ const isLogFile = (file: string): boolean => file.startsWith('segment-') || file
 /** Counts the pending writes of a disk, and times those that make an op durable. */
 export class DiskMeter {
   readonly disk: Disk;
-  /** Includes the wait for a thread, and for the event loop to take the result. */
+  /**
+   * The durations of the log's durable writes and syncs. They include the wait for a thread, and for the event loop to
+   * take the result.
+   */
   readonly syncs = new Durations();
   pendingWrites = 0;
   completedWrites = 0;

@@ -26,8 +26,8 @@ const openFilesMax = 48;
  */
 const zerosBytes = 1_048_576;
 /**
- * The zeros of one system call. Linux may cache them as one unit, and then visits every block of that unit for each
- * later append, so larger calls would slow the appends.
+ * The buffer of zeros that one system call writes when a file is preallocated. It is small because Linux may cache each
+ * call's bytes as one unit, and then visits every block of that unit for each later append.
  */
 const zeros = new Uint8Array(262_144);
 
@@ -43,8 +43,9 @@ const codes: Readonly<Record<string, DiskError['code']>> = {
 };
 
 /**
- * A read either fills this buffer or fails without exposing it. Zeroing it would cost the main thread more than
- * verifying the data, because the first touch allocates each page; this way the I/O thread pays for that.
+ * Allocates a read buffer without zeroing it, which is safe because a read either fills it or fails without exposing
+ * it. Zeroing would fault in every page on the main thread, at a higher cost than verifying the data. This way the I/O
+ * thread pays for the page faults.
  */
 function uninitializedBytes(lengthBytes: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafeSlow(lengthBytes);
@@ -208,7 +209,9 @@ class FileDiskImpl implements FileDisk {
     handle.lastUse = this.uses;
   }
 
-  /** A file may be removed or replaced while a read of it is under way, which goes on undisturbed. */
+  /**
+   * Ends one use of a handle. If the handle was evicted or its file removed during that use, the last user closes it.
+   */
   private release(handle: Handle): void {
     handle.users -= 1;
     if (handle.forgotten && handle.users === 0) fs.close(handle.fd, () => {});

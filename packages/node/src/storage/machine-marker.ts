@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { machineNamePattern } from '@kimberlite/machine/runtime';
 import { StartError } from '../platform/start-error.ts';
 
-// The data directory of a custom machine has a file with the machine's name. Without that check, the table kernel would
-// reject every command in the log, and then replace the log with a checkpoint of nothing.
+// The file that records which custom state machine a data directory belongs to. If a node opened that directory with
+// the built-in table machine, it would reject every logged command, and then replace the log with an empty checkpoint.
 
 const fileName = 'machine-name';
 
@@ -34,7 +34,7 @@ export function syncDirectory(path: string): void {
   }
 }
 
-/** Durable when it returns. */
+/** Records the state machine's name in the directory, and syncs it before returning. */
 export function writeMachineMarker(directory: string, name: string): void {
   const path = join(directory, fileName);
   writeFileSync(`${path}.new`, `${name}\n`, { flush: true, mode: 0o600 });
@@ -57,8 +57,8 @@ export function requireMachine(directory: string, name: string | null): void {
 }
 
 /**
- * Like `requireMachine`, but a directory without ops changes hands, so that a first start with the wrong machine does
- * no harm.
+ * Like `requireMachine`, but a directory without ops is reassigned to this machine, so that a first start with the
+ * wrong machine does no harm.
  */
 export function claimForMachine(directory: string, name: string | null, isEmpty: boolean): void {
   if (!isEmpty) return requireMachine(directory, name);
@@ -69,8 +69,9 @@ export function claimForMachine(directory: string, name: string | null, isEmpty:
 }
 
 /**
- * Names the machine before a restore formats the directory, because a superblock with a checkpoint and no name stands
- * for tables. A formatted directory keeps its name: formatting will refuse it.
+ * Records the state machine's name before a restore formats the directory. Without the name, the restored checkpoint
+ * would be taken for one of the built-in table machine. An already formatted directory is left alone, because
+ * formatting will refuse it.
  */
 export function claimUnformatted(directory: string, name: string | null): void {
   if (!existsSync(join(directory, 'superblock'))) claimForMachine(directory, name, true);

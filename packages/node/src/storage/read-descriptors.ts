@@ -7,7 +7,9 @@ import * as fs from 'node:fs';
 export class ReadDescriptors {
   private readonly open = new Map<string, number>();
   private readonly pathOf: (file: string) => string;
-  /** With more packs than this, a read may also have to open its file. */
+  /**
+   * The most descriptors that are kept open. With more pack files than this, a read may have to open its file first.
+   */
   private readonly countMax: number;
 
   constructor(pathOf: (file: string) => string, countMax: number) {
@@ -32,7 +34,10 @@ export class ReadDescriptors {
     }
   }
 
-  /** Closes in the background, because the last close of a removed file frees its blocks. */
+  /**
+   * Drops a file's descriptor. It closes asynchronously, because the last close of a deleted file frees its blocks,
+   * which can be slow.
+   */
   forget(file: string): void {
     const fd = this.open.get(file);
     this.open.delete(file);

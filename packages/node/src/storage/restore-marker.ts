@@ -23,8 +23,8 @@ export function beginRestore(directory: string): void {
   const isLog = (name: string): boolean => name === 'superblock' || parseFileName(name) !== null;
   const files = readdirSync(directory).filter(isLog);
   if (isUnfinishedRestore(directory)) for (const name of files) rmSync(join(directory, name));
-  // Do not mark a directory that holds other files, or the next restore would delete them. Formatting decides about
-  // those.
+  // Do not mark a directory whose log files are not from an interrupted restore, or the next restore would delete them.
+  // Formatting then decides whether to refuse the directory.
   else if (files.length > 0) return;
   writeFileSync(join(directory, fileName), '', { flush: true, mode: 0o600 });
   syncDirectory(directory);

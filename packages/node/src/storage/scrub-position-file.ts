@@ -2,7 +2,10 @@ import type { Logger, ScrubPositions } from '@kimberlite/host';
 import { parseScrubPosition, type ScrubPosition } from '@kimberlite/log';
 import { SavedFile } from '../platform/saved-file.ts';
 
-/** The most scrubbing that a crash repeats. Each save costs a sync. */
+/**
+ * How often the scrubber's position is saved, which bounds the scrubbing that is repeated after a crash. Each save
+ * costs a sync.
+ */
 const saveIntervalMs = 30_000;
 
 /** Keeps the scrub's position in the data directory, so that restarts do not keep it from reaching the last files. */

@@ -19,7 +19,10 @@ export interface StorageListener {
   readonly isTrimmed?: (file: string) => boolean;
 }
 
-/** Bounds how long a node acknowledges writes into lost files. A check costs one `stat` per file. */
+/**
+ * How often the files are checked. It bounds how long a node can acknowledge writes to a file that was deleted or
+ * replaced. A check costs one `stat` per file.
+ */
 const checkIntervalMs = 500;
 
 /**
@@ -36,7 +39,10 @@ interface WatchedFile {
   stats: BigIntStats;
   writesStarted: number;
   writesEnded: number;
-  /** `writesEnded` before `stats` was read. While no other write has started, the modification time must not change. */
+  /**
+   * The value of `writesEnded` just before `stats` was read. If `writesStarted` still equals it, a changed modification
+   * time means that another process wrote to the file.
+   */
   writesSeen: number;
 }
 

@@ -5,14 +5,17 @@ import type { NodeConfig } from '../config/config.ts';
 import { SlowCalls, slowLog } from './slow-calls.ts';
 import { periodMs, UsageLedger } from './usage-ledger.ts';
 
-/** Records what each tenant costs a node with tables, and logs slow calls. */
+/**
+ * Records each tenant's resource usage on this node, and logs slow calls. A custom state machine has no tenants, and
+ * does not use it.
+ */
 export class NodeUsage {
   readonly meter: UsageMeter;
   readonly ledger: UsageLedger;
   slowCount = 0;
   private readonly host: () => Host<unknown>;
   private readonly slowCalls: SlowCalls;
-  /** The accounts that were opened since the last flush. */
+  /** The tenant ids that got a usage account since the last flush, which will check that these tenants exist. */
   private readonly unverified: number[] = [];
 
   constructor(host: () => Host<unknown>, logger: Logger, closed: AbortSignal) {
@@ -45,7 +48,7 @@ export class NodeUsage {
 
   /** The kernel's state. Null until the replica has loaded it, and after a failure. */
   get state(): KernelState | null {
-    // The host is missing if the node's assembly has thrown.
+    // The host is undefined if the node's construction failed before creating it.
     const host = this.host() as Host<unknown> | undefined;
     const replica = host?.phase === 'failed' ? undefined : host?.inspect();
     return replica?.execution.stateLoaded === true ? (replica.state as KernelState) : null;

@@ -1,7 +1,7 @@
 import { noUsage, type TenantReport, type Usage } from '@kimberlite/wire';
 import { addUsage, type UsageLedger } from './usage-ledger.ts';
 
-/** The heaviest tenants by each of these have series of their own. */
+/** The measures by which tenants are ranked. The top tenants by each get their own Prometheus series. */
 const measures: readonly ((report: TenantReport) => number)[] = [
   ({ time }) => time,
   ({ calls }) => calls,
@@ -11,7 +11,7 @@ const measures: readonly ((report: TenantReport) => number)[] = [
 ];
 
 export interface TenantSample {
-  /** An id, or `other`. */
+  /** The value of the `tenant` label: a tenant's id, or `other` for the sum of those without their own series. */
   readonly tenant: string;
   readonly usage: Usage;
   readonly rows: number;
@@ -31,8 +31,9 @@ function heaviest(reports: readonly TenantReport[], measure: (typeof measures)[n
 }
 
 /**
- * Chooses the tenants of each scrape. A tenant's series show its totals, so they never decrease, even after an absence.
- * `other` gains whatever no series has gained since the previous scrape, so that the rates add up to the node's.
+ * Chooses which tenants get their own series in each Prometheus scrape. A series shows the tenant's total, so it never
+ * decreases, even if it was left out for a while. The series `other` grows by all usage since the previous scrape that
+ * no tenant's series accounts for, so the rates add up to the node's total.
  */
 export class TenantSeries {
   private readonly other = noUsage();

@@ -21,7 +21,10 @@ const worseCodes: Readonly<Record<string, string>> = { 'no-spare': 'writes-stopp
 export interface Report {
   readonly row: StatusRow;
   readonly upMs: number;
-  /** Whether it has a URL, and has been up long enough to know what was sent. */
+  /**
+   * Whether the node can post warnings: it has a webhook URL, and has been up long enough to learn from its peers what
+   * was already sent.
+   */
   readonly canSend: boolean;
 }
 
@@ -30,17 +33,20 @@ export type Finding = Pick<Notice, 'key' | 'code' | 'severity' | 'replicas' | 'm
 
 export interface Assessment {
   readonly findings: readonly Finding[];
-  /** Whether the absence of this warning means anything. It does not while the nodes that reported it are down. */
+  /**
+   * Whether a warning that is missing from `findings` has really ended. That is unknown while the nodes that reported
+   * it are down.
+   */
   readonly canRuleOut: (finding: Finding) => boolean;
   readonly hasMajority: boolean;
   /** The time since the latest start of a member. */
   readonly sinceRestartMs: number;
-  /** The replicas that can send, in order. The first decides what is sent. */
+  /** The replicas that can post to the webhook, lowest id first. The first decides what is sent. */
   readonly senders: readonly number[];
 }
 
 export interface Survey {
-  /** The node's own comes first. */
+  /** The reports of the reachable replicas, starting with this node's. */
   readonly reports: readonly [Report, ...Report[]];
   /** Why the node has no connection to a replica, or null if it has one. */
   readonly problemOf: (replica: number) => string | null;
@@ -52,8 +58,8 @@ const named = (replicas: readonly number[]): string =>
   `${replicas.length === 1 ? 'Replica' : 'Replicas'} ${replicas.join(', ')}`;
 
 /**
- * The key by which warnings are merged. Those that the nodes report count once per code, because most concern state
- * that all nodes share.
+ * The key by which duplicate warnings are merged. Warnings from nodes' own status rows are merged by code alone,
+ * because most concern state that all nodes share. Other warnings about a replica also include its id.
  */
 const keyOf = ({ kind, code, replica }: ClusterWarning): string =>
   kind === 'reported' || replica === null ? code : `${code}.${replica}`;
@@ -114,7 +120,7 @@ export function assess({ reports, problemOf, settleMs }: Survey): Assessment {
   return { findings, canRuleOut, ...common };
 }
 
-/** The warnings that hold whatever the missing rows would say. */
+/** Keeps only the warnings that are certain even though some members have sent no status row. */
 function certainOf(warnings: readonly ClusterWarning[], reports: readonly Report[]): readonly ClusterWarning[] {
   const rows = reports.map(({ row }) => row);
   const knowsWrites = primaryRow(rows) !== undefined || !rows.some(({ health }) => health?.hasQuorum);

@@ -6,7 +6,10 @@ import { type Ledger, ledgerSchema } from './ledger.ts';
 
 const topic = 'warnings';
 export const exchangeMsMax = 3000;
-/** How long a connected peer's last report counts. One late answer must not make a second node send. */
+/**
+ * How long a connected peer's last report stays valid. It is generous, so that one late answer does not make a second
+ * node start posting to the webhook.
+ */
 const reportMsMax = 30_000;
 
 const reportSchema = z.object({

@@ -1,6 +1,9 @@
 import { z } from 'zod';
 
-/** Notices kept of one warning. While the receiver is down, a warning that keeps returning loses its earlier rounds. */
+/**
+ * How many start and end notices are kept for one warning. If the warning keeps returning while the webhook is down,
+ * its earlier notices are dropped.
+ */
 const noticesKept = 4;
 
 export const noticeSchema = z.object({
@@ -48,7 +51,10 @@ export class Ledger {
     return this.entries.flatMap(({ notices }) => notices.slice(-1)).filter(isStart);
   }
 
-  /** Oldest first. A warning's starts and ends alternate, even if some were dropped. */
+  /**
+   * The notices that the webhook has not acknowledged, oldest first. A warning's starts and ends still alternate if
+   * some were dropped.
+   */
   unsent(): readonly Notice[] {
     return this.entries
       .flatMap(({ sentStep, notices }) =>
@@ -69,7 +75,7 @@ export class Ledger {
     this.merge([{ key, sentStep: step, notices: [] }]);
   }
 
-  /** Returns whether the other copy had any news. */
+  /** Merges another node's entries into this ledger. Returns whether anything changed. */
   merge(others: readonly Entry[]): boolean {
     let isChanged = false;
     for (const other of others) {

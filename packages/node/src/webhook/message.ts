@@ -14,8 +14,9 @@ export interface WebhookMessage extends Pick<Notice, 'code' | 'severity' | 'repl
 }
 
 /**
- * A warning may quote an application's text, which must not mention a channel or disguise a link. Slack needs its three
- * escapes for that, and the services that read Markdown need an invisible space.
+ * Escapes text for chat services. A warning may quote an application's text, which must not trigger a mention or
+ * disguise a link. Slack needs `&`, `<` and `>` escaped, and Markdown-based services need a zero-width space after `@`
+ * and `]`.
  */
 const chatText = (text: string): string =>
   text

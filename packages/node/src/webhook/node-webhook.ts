@@ -15,9 +15,12 @@ import { WarningTracker } from './warning-tracker.ts';
 export const webhookTestPath = '/webhook/test';
 
 const delaySecondsDefault = 60;
-/** A node surveys the cluster this often, and at least four times per delay. */
+/**
+ * The longest interval between two checks of the cluster's warnings. There are also at least four checks per
+ * `webhookDelaySeconds`.
+ */
 const roundMsMax = 5000;
-/** The rounds between two attempts double up to this. */
+/** After a failed post, the number of checks to wait before retrying doubles, up to this. */
 const retryRoundsMax = 12;
 const postTopic = 'post-warning';
 
@@ -36,8 +39,8 @@ export interface NodeWebhookOptions {
 }
 
 /**
- * Sends each of the cluster's warnings to the webhook, and its end. The member with the lowest id does so, not the
- * primary, because the most urgent warning is that there is none.
+ * Posts to the webhook when a cluster warning starts and when it ends. The member with the lowest id posts, and not the
+ * primary, because the most urgent warning is that there is no primary.
  */
 export class NodeWebhook {
   private readonly options: NodeWebhookOptions;
@@ -164,7 +167,10 @@ export class NodeWebhook {
     this.failure = null;
   }
 
-  /** Sends the queue in order. The attempts go round the nodes, since only this one's network may be at fault. */
+  /**
+   * Posts the unsent notices in order. Each retry goes through the next node, because only this node's network may be
+   * at fault.
+   */
   private async deliver(): Promise<void> {
     while (!this.isStopping && performance.now() >= (this.failure?.retryAtMs ?? 0)) {
       const count = this.failure?.count ?? 0;

@@ -6,7 +6,8 @@ import { decodeTextFile } from '../platform/text-file.ts';
 import { version } from '../platform/version.ts';
 import type { WebhookMessage } from './message.ts';
 
-// The URL is a secret. Errors' messages and the receiver's response may quote it, so a problem names only their codes.
+// The webhook's URL is a secret. Error messages and the receiver's response may quote it, so a reported problem
+// includes only an error code or HTTP status.
 
 /** The timeout of a post. It is shorter than that of the operator's action that sends a test message. */
 export const postMsMax = 10_000;

@@ -7,7 +7,10 @@ const delays = {
   rolling: 2,
   /** The longest that restarts postpone a warning, since a node may be crashing again and again. */
   postponedMax: 10,
-  /** A warning that returns within this time must stay away twice as long before its next end. */
+  /**
+   * If a warning returns within this time of its end, it must be absent twice as long as before to count as ended
+   * again.
+   */
   relapse: 60,
   endMax: 32,
 } as const;
@@ -22,7 +25,10 @@ interface Tracked {
   isPresent: boolean;
 }
 
-/** Decides when a warning, or its absence, has lasted long enough. Every node keeps time, so that any can take over. */
+/**
+ * Decides when a warning has lasted long enough to be sent, or has been absent long enough to count as resolved. Every
+ * node tracks this, so that any can take over the sending.
+ */
 export class WarningTracker {
   private readonly ledger: Ledger;
   private readonly tracked = new Map<string, Tracked>();

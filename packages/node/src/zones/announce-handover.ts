@@ -9,7 +9,10 @@ import type { PeerNetwork } from '../peers/peer-network.ts';
 const waitMsMax = 500;
 const pollMs = 10;
 
-/** Call it just before a planned handover. The primary serves on until its clients have connected to the successor. */
+/**
+ * Tells clients which replica will be the next primary, and waits briefly for them to connect to it. Call it just
+ * before a planned handover; this primary keeps serving meanwhile.
+ */
 export async function announceHandover(
   host: Host<unknown>,
   peers: Pick<PeerNetwork, 'isConnected'>,

@@ -4,8 +4,9 @@ import type { Host, Logger } from '@kimberlite/host';
 const pollMs = 10;
 
 /**
- * Call it before a planned handover, which aborts the attempts of started actions. It waits up to `graceMs` until their
- * ends are committed, while the primary serves on. No attempt begins until the returned function is called.
+ * Lets running background actions finish before a planned handover, which would abort them. It waits up to `graceMs`
+ * for their outcomes to commit, while the primary keeps serving. No new attempt begins until the returned function is
+ * called.
  */
 export async function finishAttempts({ actions }: Host<unknown>, logger: Logger, graceMs: number): Promise<() => void> {
   const resume = actions.pause();

@@ -16,7 +16,9 @@ import { finishAttempts } from './finish-attempts.ts';
 
 /** The longest that a transfer waits for started actions. The operator's command gives up after 15 seconds. */
 const transferGraceMsMax = 10_000;
-/** The time for the view to change after the vote. If it has not, this primary begins attempts again. */
+/**
+ * How long a handover waits for the view to change. If it has not, this primary resumes starting background actions.
+ */
 const viewChangeMs = 1000;
 
 export interface ZoneKeeperOptions {
@@ -43,7 +45,10 @@ export class ZoneKeeper {
     options.settings.onChange(() => this.start());
   }
 
-  /** A node that prefers no zone runs no timer. */
+  /**
+   * Starts the periodic check of the primary's zone, unless `primaryZones` is empty, and sends this node's profile to
+   * its peers.
+   */
   start(): void {
     clearInterval(this.timer);
     if (this.options.host.phase !== 'running') return;
@@ -52,7 +57,10 @@ export class ZoneKeeper {
     this.options.peers.sendProfile();
   }
 
-  /** Call before the node hands over, so that no peer chooses it meanwhile. */
+  /**
+   * Stops the checks, and tells the peers that this node is unfit to be primary. Call it before the node hands over, so
+   * that no peer chooses it meanwhile.
+   */
   stop(): void {
     clearInterval(this.timer);
     this.isFit = false;

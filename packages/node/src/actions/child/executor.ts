@@ -53,7 +53,7 @@ async function runAction(action: Action, text: string, run: RunContext): Promise
 async function endWith(returned: unknown, run: RunContext): Promise<RunEnd> {
   const { result, failure } = encodeReturned(returned, 'query');
   if (failure === undefined) return { type: 'ok', json: result, seen: run.seen };
-  // Work that the handler has not awaited can call a mutation until the run has finished.
+  // Wait for calls that the handler has not awaited before reading `run.writes`, because they may be mutations.
   await run.finish();
   return { type: 'rejected', json: result, seen: run.seen, mayHaveWritten: run.writes > 0 };
 }
@@ -153,7 +153,10 @@ export class Executor {
     if (this.runs.delete(run)) this.send(last ? Object.assign(last, { end }) : { type: 'ended', run, end });
   }
 
-  /** A route that has responded resolves with nothing. */
+  /**
+   * Runs the job's handler. Resolves with how the run ended, or with undefined for a route that has returned a
+   * response.
+   */
   private callHandler({ name, input, address }: Job, { context, exchange }: Running): Promise<RunEnd | void> {
     const definition = this.functions[name];
     if (definition?.kind === 'action' && typeof input === 'string') return runAction(definition, input, context);

@@ -27,7 +27,7 @@ export function startGuardThread(parent: number, memoryBytes: number): Worker {
   try {
     writeFileSync('/proc/self/oom_score_adj', '1000');
   } catch {
-    // Only Linux lets a process offer itself to the OOM killer before the node.
+    // This file exists only on Linux, where it makes the OOM killer choose this process before the node.
   }
   return new Worker(source, { eval: true, workerData: { parent, memoryBytes }, execArgv: [], env: {} });
 }

@@ -1,9 +1,15 @@
 import { getHeapStatistics } from 'node:v8';
 import { YoungMap } from '@kimberlite/base/internal';
 
-/** A run is idle after this many checks. Counting them leaves out the time in which the process is blocked. */
+/**
+ * A waiting run counts as idle after `count` checks, `everyMs` apart. Counting checks instead of elapsed time excludes
+ * periods in which the process is blocked.
+ */
 const checks = { everyMs: 100, count: 8 } as const;
-/** If the process has grown by more since a run began, the run may be assembling a large response. */
+/**
+ * A run does not count as idle if the process's memory has grown by more than this since the run began, because the run
+ * may be assembling a large response.
+ */
 const growthBytesMax = 33_554_432;
 
 /** The objects and buffers of this process, including garbage. */
@@ -13,7 +19,8 @@ export function usedBytes(): number {
 }
 
 /**
- * Finds the runs that wait for an event. From the node, they look the same as runs that are slow to produce a download.
+ * Finds the runs that wait for an event, such as long polls. The parent process cannot tell them from runs that are
+ * slowly building a large response.
  */
 export class IdleWatch {
   private readonly isWaiting: (run: number) => boolean;

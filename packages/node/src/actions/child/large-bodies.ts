@@ -2,9 +2,9 @@ import { chunkBytesMax } from '../protocol/limits.ts';
 import type { Spool } from './spool.ts';
 import type { SpoolFile } from './spool-file.ts';
 
-// Handlers that wake on one promise all construct their responses before the first is returned, which is too late for
-// the spool. The constructor therefore writes the bodies of such a burst to disk, and gives each response a stream that
-// reads its file.
+// `Spool` moves large responses to disk once their handlers have returned them. That is too late if many handlers wake
+// on one promise, because all construct their responses before the first is returned. So the `Response` constructor
+// writes the bodies of such a burst to disk itself, and gives each response a stream that reads its file.
 
 /**
  * Thresholds for the bytes of new bodies in memory, as fractions of the spool's capacity. Above `full`, further bodies
@@ -12,8 +12,8 @@ import type { SpoolFile } from './spool-file.ts';
  */
 const level = { full: 1 / 4, fatal: 3 / 4 } as const;
 /**
- * Calls of `Response.json` between two returned responses that are left to the runtime, because measuring one takes
- * time.
+ * After each returned response, this many calls of `Response.json` skip the size check, which is slow. More calls than
+ * that suggest a burst.
  */
 const unmeasuredMax = 2;
 
@@ -74,14 +74,20 @@ function streamOf(given: SpoolFile | null, spool: Spool): ReadableStream {
   return stream;
 }
 
-/** Changes the global `Response`, so only the child may call it. */
+/**
+ * Patches the global `Response` to write bursts of large bodies to disk. Call it only in the child process that runs
+ * actions and routes.
+ */
 export function spoolLargeBodies(spool: Spool): void {
   const Native = Response;
   /** The large bodies that the current run of microtasks has left in memory. */
   let newBytes = 0;
   const reset = (): void => void (newBytes = 0);
 
-  /** Returns null if the body stays in memory. */
+  /**
+   * Writes a large body to disk if memory is scarce, and returns the stream that replaces it. Returns null if the body
+   * stays in memory.
+   */
   function move(body: unknown): ReadableStream | null {
     const size = sizeOf(body);
     if (size <= 2 * chunkBytesMax) return null;

@@ -8,7 +8,10 @@ import { assumedResponseBytes, downloadBytesMin } from '../protocol/limits.ts';
 // For example, with a capacity of 40 MiB, handlers that each read a file of 16 MiB do so two at a time. A read below
 // 512 KiB never waits.
 
-/** A read gives up its place after this long, so that a stalled source holds up no other for good. */
+/**
+ * A read stops counting against the capacity after this long, so that a stalled source cannot block other reads
+ * forever.
+ */
 const placeMsMax = { knownSize: 5000, unknownSize: 500 } as const;
 
 /** Bounds the bytes of the reads in progress. */
@@ -58,11 +61,15 @@ export class LargeReads {
   }
 }
 
-/** Changes `readFile` and the global `Response`, so only the child may call it. */
+/**
+ * Patches `readFile` and the global `Response` so that large reads queue in `reads`. Call it only in the child process
+ * that runs actions and routes.
+ */
 export function paceLargeReads(reads: LargeReads): void {
   const { readFile, stat } = files;
   Reflect.set(files, 'readFile', async (...args: Parameters<typeof readFile>) => {
-    // If this fails, `readFile` reports the problem, or has been given an open file.
+    // Ignore a failed `stat`. Either `readFile` will report the same problem, or the argument is a file handle and not
+    // a path.
     const found = await stat(args[0] as string).catch(() => null);
     return reads.run(found?.size ?? 0, () => readFile(...args));
   });

@@ -46,7 +46,10 @@ function withholdingDispatcher(load: () => void): void {
   });
 }
 
-/** Spares small requests and responses their streams. Only the child may call it, before it loads the application. */
+/**
+ * Patches `Request` and `Response` so that small bodies create their streams only on demand. Call it only in the child
+ * process that runs actions and routes, before the application loads.
+ */
 export function installLazyBodies(): void {
   if (!('Response' in globalThis)) return;
   if (process.version.startsWith('v20.')) return deferResponseStreams();

@@ -1,9 +1,10 @@
 import type { RouteRequest } from '../protocol/messages.ts';
 import { allowStandIns, type Answer } from './stand-ins.ts';
 
-// The stream and the signal of a `Request` cost more than the rest of a small route, and most handlers use neither. Up
-// to Node 22, a `Request` keeps its state under symbols, so an object that builds the real one when a symbol is read
-// passes for it, even in `fetch`. Later runtimes need `allowRequestStandIns`.
+// Creating the stream and the signal of a `Request` costs more than the rest of a small route, and most handlers use
+// neither. So a handler gets a stand-in: an object that builds the real `Request` on demand. Up to Node 22, a `Request`
+// keeps its state under symbols, so getters for those symbols suffice, even for `fetch`. Later runtimes need
+// `allowRequestStandIns`.
 
 type Body = Uint8Array | ReadableStream<Uint8Array> | null;
 type Head = Pick<RouteRequest, 'method' | 'url' | 'headers'>;
@@ -66,7 +67,9 @@ export class RequestSource {
   }
 }
 
-/** Applies later changes of the headers that the handler holds to their copy. */
+/**
+ * Patches `held`, the headers object that the handler already has, so that every later change also applies to `copy`.
+ */
 function mirror(held: Headers, copy: Headers): void {
   for (const name of ['append', 'delete', 'set'] as const) {
     const value = (...args: unknown[]): void => {
@@ -88,7 +91,7 @@ const getters: Readonly<Record<string, (from: RequestSource) => unknown>> = {
   headers: (from) => from.headers(),
 };
 
-/** How a stand-in answers for a member of `Request`. */
+/** Returns the lazy implementation of the `Request` member `name`, which builds the real request only if it must. */
 function answerFor(name: string, original: (...args: unknown[]) => unknown): Answer<RequestSource> {
   const read = readers[name];
   if (read === undefined) return getters[name] ?? ((from, args) => original.apply(from.real(), args));
@@ -102,7 +105,8 @@ let allowed: { readonly Request: typeof Request; readonly create: (from: Request
 
 /**
  * Makes the `Request` constructor and `fetch` accept stand-ins. Apart from a request's own members, only they read its
- * private state. This changes globals, so only the child may call it, before the application can see them.
+ * private state. This changes globals, so call it only in the child process that runs routes, before the application
+ * can see them.
  */
 export function allowRequestStandIns(): void {
   const Native = Request;
@@ -135,7 +139,10 @@ function standIn(members: object, from: RequestSource): Request {
   return request;
 }
 
-/** Null if this runtime's `Request` does not accept a stand-in. */
+/**
+ * Builds the prototype of lazy requests. Returns null if this runtime does not accept them in place of a real
+ * `Request`.
+ */
 function lazyPrototype(): object | null {
   const members = Object.create(Request.prototype) as object;
   for (const name of Object.keys({ ...getters, ...readers })) {

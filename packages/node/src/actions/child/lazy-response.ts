@@ -7,7 +7,10 @@ type State = { body: unknown } | undefined;
 /** The statuses that allow no body. */
 export const withoutBody: readonly number[] = [204, 205, 304];
 
-/** Has the members of the Fetch standard's body. */
+/**
+ * A response body that creates its stream on first use. It has the members of a body in the Fetch standard: `stream`,
+ * `source` and `length`.
+ */
 class TextBody {
   readonly source: string;
   made: ReadableStream | null = null;
@@ -42,9 +45,10 @@ export function unreadTextOf(response: Response): string | undefined {
 }
 
 /**
- * Changes the global `Response`, so only the child may call it, before the application can see the class. The change
- * waits for the first use, which loads undici (see prepare-fetch.ts). Later runtimes load that even for the descriptor;
- * see lazy-bodies.ts.
+ * On Node 20, patches the global `Response` so that a text body creates its stream on demand. Call it only in the child
+ * process that runs routes, before the application loads. The patch waits for the first use of `Response`, because that
+ * loads undici (see prepare-fetch.ts). Later runtimes load undici even to read the property descriptor; see
+ * lazy-bodies.ts.
  */
 export function deferResponseStreams(): void {
   if (!process.version.startsWith('v20.')) return;

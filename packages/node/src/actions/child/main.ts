@@ -23,9 +23,12 @@ import { Spool } from './spool.ts';
 
 /** Uncaught errors that are reported between two heartbeats, so that a loop of them cannot flood the node. */
 const uncaughtMax = 5;
-/** The part of the memory in use from which the garbage of large responses is collected at once. */
+/** Once this fraction of the memory limit is in use, freeing large responses forces a garbage collection. */
 const collectFromShare = 1 / 3;
-/** The part of the memory for large reads in progress. Each makes several copies before it is a response. */
+/**
+ * The fraction of the memory limit for large reads in progress. It is small because the data is copied several times on
+ * its way into a response.
+ */
 const largeReadsShare = 1 / 12;
 
 let executor: Executor | undefined;
@@ -75,7 +78,7 @@ function freed(): void {
   try {
     writeSync(4, '.');
   } catch {
-    // The node has gone, or has earlier heartbeats to read.
+    // Ignore the error: either the node has exited, or the pipe is full of heartbeats that it has yet to read.
   }
   if (usedBytes() < collectFromShare * memoryBytes) return;
   setFlagsFromString('--expose-gc');

@@ -21,7 +21,8 @@ export async function withFetchPrepared<T>(load: () => Promise<T>): Promise<T> {
     args[0] instanceof wasm.Module ? new wasm.Instance(...args) : instantiate(...args);
   try {
     const loaded = await load();
-    // This loads undici. It comes last, so that an application's own copy still sets the global dispatcher.
+    // Reading `Response` loads the runtime's undici. Do so after the application has loaded, so that its own copy of
+    // undici, if any, sets the global dispatcher.
     Reflect.get(globalThis, 'Response');
     return await setImmediate(loaded);
   } finally {

@@ -52,8 +52,8 @@ export function headOf(response: Response): ResponseHead {
 export const isTestedEncoding = (encoding = ''): boolean => /(gzip|zstd|deflate|br)$/i.test(encoding);
 
 /**
- * Whether a body that starts with these bytes may have the encoding. A copy of a fetched response names one that
- * `fetch` has removed.
+ * Whether a body that starts with these bytes may really have this `Content-Encoding`. The header can be wrong: a
+ * handler may copy it from a fetched response whose body `fetch` has already decoded.
  */
 export function mayBeEncoded(encoding: string, start: Uint8Array, isComplete: boolean): boolean {
   const sample = start.subarray(0, sampleBytes);

@@ -11,8 +11,8 @@ import { UnsentBytes } from './unsent-bytes.ts';
 /** Chunks of a stream that are joined into one part. An endless stream of empty ones must not block the process. */
 const chunksMax = 256;
 /**
- * A stream may fill the same buffer for the next read. A chunk up to this size is copied, and a larger one is sent
- * before that read.
+ * Chunks up to this size are copied, because a stream may reuse their buffer for its next read. A larger chunk is sent
+ * before the next read instead.
  */
 const copiedBytesMax = 16_777_216;
 
@@ -45,7 +45,7 @@ export class RouteExchange {
   private isByteStream = false;
   /** The response's status and headers, until they have been sent. */
   private head: ResponseHead | undefined;
-  /** A body that the last part carries as it is. */
+  /** The response's body, if it is a short text that is sent in one piece with the last message. */
   private wholeText: string | undefined;
   private readonly unsent: UnsentBytes;
   /** The chunks that the response's body has yielded. */
@@ -75,7 +75,7 @@ export class RouteExchange {
     });
   }
 
-  /** Whether neither body is on its way. */
+  /** Whether no request body is still arriving, and the response has produced no chunk yet. */
   get isQuiet(): boolean {
     return this.upload === undefined && this.chunksRead === 0;
   }
@@ -91,14 +91,16 @@ export class RouteExchange {
     upload?.byobRequest?.respond(0);
   }
 
-  /** The node has written the last part that it got. */
+  /** Sends the next part of the response. Called once the node has written the previous part to the client. */
   more(): void {
     this.isInFlight = false;
     this.flush();
     this.wake?.();
   }
 
-  /** The rest of the response has no reader, and the rest of the request will not come. */
+  /**
+   * Aborts the request's signal and cancels both bodies. Called when the client will neither read nor send any more.
+   */
   cancel(): void {
     this.isCancelled = true;
     this.controller?.abort();
@@ -185,7 +187,10 @@ export class RouteExchange {
     if (!this.unsent.add(bytes)) this.drop();
   }
 
-  /** A body that its constructor has moved to disk is sent from that file, so it keeps its length. */
+  /**
+   * If the patched `Response` constructor has moved the body to disk, sends it straight from that file, so that the
+   * response keeps its `Content-Length`.
+   */
   private adoptSpooledBody(): void {
     const file = takeSpooledBody(this.untested);
     if (file === undefined) return;

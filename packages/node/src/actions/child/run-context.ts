@@ -27,8 +27,9 @@ function valueOf(reply: Reply): CallReply | string {
 }
 
 /**
- * `kimberlite/better-auth` finds the run under this key of `signToken`, which survives any copying of a context.
- * Releases hold their own copy of that package, so `editionHas` and `derivedSecret` must stay.
+ * `kimberlite/better-auth` finds the run under this key of `signToken`, which survives any copying of a context. Do not
+ * rename the methods `editionHas` and `derivedSecret`: deployed applications bundle older copies of that package, which
+ * call them.
  */
 const runMark = Symbol.for('kimberlite.run');
 
@@ -70,7 +71,9 @@ export class RunContext {
   private readonly unsent: FromExecutor[] = [];
   private keys: CallKeys | undefined;
   private lastQuestion = 0;
-  /** The reply to every question once the run has ended. */
+  /**
+   * Set once the run has ended: the error that the handler gets for any further request to the node, such as a call.
+   */
   private refusal: Reply | null = null;
 
   constructor(id: number, job: Job, functions: Functions, send: (message: FromExecutor) => void) {

@@ -10,7 +10,9 @@ import { SpoolFile } from './spool-file.ts';
 
 /** A response that is still in memory after this long has a slow reader. */
 const slowMs = 2000;
-/** The rate at which slow responses move, which leaves the disk to the log. */
+/**
+ * The rate at which slowly read responses move to disk. It is limited to leave disk bandwidth for the write-ahead log.
+ */
 const sweep = { everyMs: 100, bytes: 4_194_304 } as const;
 /**
  * Thresholds for the bytes in memory, as multiples of the capacity. Above `slow`, slowly read responses move to disk.
@@ -19,9 +21,9 @@ const sweep = { everyMs: 100, bytes: 4_194_304 } as const;
 const level = { slow: 1 / 4, full: 1, fatal: 2 } as const;
 
 export interface SpoolOptions {
-  /** Without it, responses stay in memory. */
+  /** The directory for the files of unread responses. Without one, responses stay in memory. */
   readonly directory: string | undefined;
-  /** The limit of the process. */
+  /** The memory limit of this process. */
   readonly memoryBytes: number;
   /** Called whenever many bytes have become garbage. */
   readonly freed?: () => void;
@@ -88,7 +90,8 @@ export class Spool {
       this.diskBytes += bytes;
       return file;
     } catch {
-      // The body stays in memory. The node reports a failing disk when its log meets it.
+      // Keep the body in memory. The error needs no report, because the node notices a failing disk through its own log
+      // writes.
       if (given === null) file?.close();
       return null;
     }

@@ -1,6 +1,6 @@
 // From Node 24 on, `Request` and `Response` keep their state in private fields, which only their costly constructors
-// can set. A stand-in has the class's prototype without those fields, and each member of the prototype passes a
-// stand-in's calls on.
+// can set. A stand-in is a cheap substitute that has the class's prototype but not those fields. Each member of the
+// prototype is patched to recognise a stand-in and use another implementation for it.
 
 type Member = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -13,7 +13,7 @@ const Given = function (object: object): object {
 
 export interface StandIns<Real, Source> {
   readonly create: (source: Source) => Real;
-  /** Undefined for anything but a stand-in. */
+  /** Returns the source object from which a stand-in was created, or undefined if `value` is not a stand-in. */
   readonly sourceOf: (value: unknown) => Source | undefined;
 }
 
@@ -23,7 +23,10 @@ export type Answer<Source> = (source: Source, args: unknown[]) => unknown;
 /** Whether the runtime keeps the state of a `Request` or a `Response` in private fields, and not under symbols. */
 export const hasPrivateState = (): boolean => Number.parseInt(process.versions['undici'] ?? '', 10) >= 7;
 
-/** Changes the prototype, so only the child may call it. `answerFor` gets each member's name and original function. */
+/**
+ * Patches every member of a built-in prototype to support stand-ins. `answerFor` gets a member's name and original
+ * function, and returns its implementation for stand-ins. Call this only in the child process that runs routes.
+ */
 export function allowStandIns<Real extends object, Source>(
   prototype: Real,
   answerFor: (name: string, original: Member) => Answer<Source>,

@@ -2,8 +2,8 @@ import { chunkBytesMax } from '../protocol/limits.ts';
 import { replaceTextConstructors, withoutBody } from './lazy-response.ts';
 import { allowStandIns, type StandIns } from './stand-ins.ts';
 
-// Where a `Response` has private state, one with a short text is a stand-in. Most are sent without a real one ever
-// being built.
+// On runtimes whose `Response` has private fields, `new Response(shortText)` returns a cheap substitute (see
+// stand-ins.ts). Most are sent without a real `Response` ever being built.
 
 /** The members that do not depend on the body. */
 const headMembers = ['type', 'url', 'redirected', 'status', 'ok', 'statusText', 'headers'];
@@ -41,7 +41,10 @@ export class TextResponse {
     return this.builtHead;
   }
 
-  /** A real response with the body. It follows the head's headers, which `clone`, `blob` and `formData` read. */
+  /**
+   * Returns a real `Response` with the body. Its headers are kept equal to those of `head()`, because `clone`, `blob`
+   * and `formData` read them.
+   */
   real(): Response {
     const head = this.builtHead;
     if (head === undefined) {
@@ -60,7 +63,10 @@ export class TextResponse {
 
 let standIns: StandIns<Response, TextResponse> | undefined;
 
-/** What a response stands for, unless something has used its stream or overridden a member. */
+/**
+ * Returns the `TextResponse` behind a stand-in. Returns undefined for a real response, or if the stand-in's stream was
+ * used or a member overridden.
+ */
 export function unreadResponseOf(response: unknown): TextResponse | undefined {
   const source = standIns?.sourceOf(response);
   if (source === undefined || source.hasStream) return undefined;
@@ -69,7 +75,10 @@ export function unreadResponseOf(response: unknown): TextResponse | undefined {
   return isUnchanged ? source : undefined;
 }
 
-/** Changes the global `Response`, so only the child may call it, before the application can see the class. */
+/**
+ * Patches the global `Response` to return stand-ins for short texts. Call it only in the child process that runs
+ * routes, before the application loads.
+ */
 export function allowResponseStandIns(): void {
   const Native = Response;
   const { create } = (standIns = allowStandIns<Response, TextResponse>(Native.prototype, (name, original) =>

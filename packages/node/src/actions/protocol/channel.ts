@@ -3,17 +3,19 @@ import { deserialize, serialize } from 'node:v8';
 import { WriteBuffer } from '../../platform/write-buffer.ts';
 import { fromTuple, type Message, type Payload, toTuple, type Tuple } from './tuples.ts';
 
-// A frame has two lengths, a message as JSON, and the message's `payload`, which needs no escapes there. The second
-// length is -1 without a payload. A result arrives as text and any other payload as bytes, however it was given. A
-// message that JSON cannot hold has no JSON part, and is serialized by V8, which is several times slower. The drill's
-// repeat-preload.ts uses this class too.
+// The size of a frame's prefix, which holds two 32-bit lengths. The message follows as JSON, and then its `payload` as
+// raw bytes. The second length is -1 without a payload. The receiver gets a function's result as text, and any other
+// payload as bytes. A message that JSON cannot hold has an empty JSON part and is serialized by V8, which is several
+// times slower.
+//
+// The drill's repeat-preload.ts also uses `Channel`.
 
 const prefixBytes = 8;
 /** The largest write buffer that is kept for reuse. */
 const keptBytesMax = 1_048_576;
 /**
- * A payload is a view of what was read with it, unless it would then keep more than this multiple of its size in
- * memory.
+ * A payload is copied out of its read buffer if the buffer is more than this many times its size, because a view would
+ * keep the whole buffer in memory.
  */
 const viewMultipleMax = 16;
 
@@ -69,7 +71,9 @@ export class Channel<Sent extends Message, Received extends Message> {
   private unread: Buffer[] = [];
   private missingBytes = 0;
 
-  /** A broken pipe is not reported: the other process exits, or is found to be silent. */
+  /**
+   * Errors of the pipe are ignored. The failure shows anyway, as the other process's exit or its missing heartbeats.
+   */
   constructor(pipe: Duplex, receive: (message: Received) => void) {
     this.pipe = pipe;
     this.receive = receive;

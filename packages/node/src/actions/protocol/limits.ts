@@ -1,11 +1,11 @@
 const mebibyte = 1_048_576;
 
 /**
- * The default limit on the actions and routes that run at once on a node. One caller gets half, which is enough for a
- * thousand.
+ * The default limit on the actions and routes that run at once on a node. A single caller may take half, so it can
+ * still run a thousand at once.
  */
 export const actionsMaxDefault = 2048;
-/** The resident memory of the child process. */
+/** The default limit on the resident memory of the child process. */
 export const actionMemoryBytesDefault = 512 * mebibyte;
 
 /** Bytes of the inputs and request bodies of all waiting and running runs. */
@@ -19,8 +19,8 @@ export const waitMsMax = 20_000;
 /** How often the token of an idle run is checked. It is also checked before each call and each part of the response. */
 export const tokenCheckMs = 500;
 /**
- * How long after its token's expiry a run may begin. A caller could otherwise send a body slowly until its revocation
- * is pruned.
+ * How long after its token's expiry a run may begin. Without a limit, the holder of a revoked token could delay a run,
+ * by sending the body slowly, until the record of the revocation has been pruned.
  */
 export const lateStartMsMax = 3_600_000;
 /**
@@ -29,7 +29,10 @@ export const lateStartMsMax = 3_600_000;
  */
 export const signOutGraceMs = 5_000;
 
-/** The interval of the child's heartbeats, and of the node's checks. Counting checks excludes a stall of the node. */
+/**
+ * The interval of the child's heartbeats, and of the node's checks for them. The node measures silence in checks and
+ * not in time, so that its own stall is not blamed on the child.
+ */
 export const heartbeatMs = 250;
 /** A child that is silent for this long gets no new runs, because they would be lost if it had to be killed. */
 export const busyMs = 1000;
@@ -37,9 +40,13 @@ export const busyMs = 1000;
 export const blockedMsMax = 10_000;
 /** Replaces `blockedMsMax` while the child loads the module, for which the loader allows a minute. */
 export const loadingMsMax = 70_000;
-/** The pause before a new child. It doubles while each one ends before it has begun a run. */
+/**
+ * The delay before a child process is restarted. It doubles each time that a child exits without having begun a run.
+ */
 export const restartMs = { min: 100, max: 10_000 } as const;
-/** Children of earlier modules that may finish their runs after a reload. Each has its own memory. */
+/**
+ * The most child processes with old code that may keep finishing their runs after reloads. Each uses additional memory.
+ */
 export const retiredMax = 2;
 
 /** Calls that one run has in flight. Further ones wait in the child, so that a loop cannot flood the node. */
@@ -51,7 +58,8 @@ export const routeMemoryShare = 1 / 4;
 /** The multiple of the child's memory that unread responses may take on disk. */
 export const spoolMultiple = 4;
 /**
- * Unread responses leave this much of the disk free, and take at most this part of its free space. The log comes first.
+ * Unread responses leave this much of the disk free, and take at most this part of its free space. The write-ahead log
+ * must not run out of space.
  */
 export const spoolDisk = { freeBytesMin: 1024 * mebibyte, share: 1 / 4 } as const;
 /** The size that any response of a route is assumed to be able to reach. */

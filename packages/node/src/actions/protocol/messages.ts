@@ -4,8 +4,8 @@ import type { CallResult } from '@kimberlite/client/internal';
 import type { CallerOrVisitor, SignTokenOptions } from '@kimberlite/functions';
 import type { ModuleTexts } from '../../modules/load-module.ts';
 
-// What a node and the executor of its actions send each other. Both run the same release, so this is not a format.
-// A new member may also need a place in tuples.ts.
+// The messages between a node and the child process that executes its actions and routes. Both run the same version, so
+// the messages need no backward compatibility. A new member may also need a place in tuples.ts.
 
 export type HeaderList = [name: string, value: string][];
 
@@ -15,7 +15,10 @@ export interface RouteRequest {
   /** The origin of `url`, if the configuration names that origin. */
   readonly origin?: string | undefined;
   readonly headers: HeaderList;
-  /** The most bytes of a body that the executor pulls. Zero if the body comes with the run. */
+  /**
+   * The maximum size of a request body that the executor fetches in chunks, with `pull` messages. Zero if the `run`
+   * message carries the whole body.
+   */
   readonly streamedBytes: number;
   /** Whether a stream is sent with the handler's `Content-Length`, which cannot be checked beforehand. */
   readonly trustsLength: boolean;
@@ -57,7 +60,10 @@ export type RunEnd =
   | { readonly type: 'rejected'; readonly json: string; readonly seen: Seen; readonly mayHaveWritten: boolean }
   /** The input does not match the schema. */
   | { readonly type: 'refused'; readonly message: string; readonly fields: unknown }
-  /** With `isShared`, its process has ended with other runs in it, any of which may be the cause. */
+  /**
+   * The handler threw, or its process ended. `isShared` means that the process ended while it held other runs too, so
+   * this run may not be at fault.
+   */
   | ({ readonly type: 'failed'; readonly isShared?: boolean } & Thrown)
   /** The node has ended the run, through no fault of the application. */
   | { readonly type: 'interrupted'; readonly message: string }
@@ -72,7 +78,7 @@ export type Question =
       readonly input: string;
       readonly idempotencyKey: string | undefined;
       readonly retryRejected?: boolean | undefined;
-      /** Empty for a visitor, and undefined for the run's own caller. */
+      /** The token to call with. An empty string calls anonymously, and undefined calls as the run's own caller. */
       readonly token: string | undefined;
     }
   | { readonly type: 'sign'; readonly options: SignTokenOptions; readonly seenUs: number }
@@ -83,7 +89,7 @@ export interface CallReply {
   readonly isQuery: boolean;
 }
 
-/** The end of a call, a token or a secret. */
+/** The node's answer to a `Question`: a call's result, a signed token or a secret, or else the failure. */
 export type Reply = Result<CallReply | string, CallFailure>;
 
 /** The usual reply to a call, in a form that is cheap to send. */
@@ -103,7 +109,10 @@ export interface ResponseHead {
   encoding: string | undefined;
 }
 
-/** Except for the last part, the executor sends a further one only after `more`. */
+/**
+ * One chunk of a route's response. The executor waits for the node's `more` message before it sends the next chunk,
+ * unless that chunk is the last.
+ */
 export interface ResponsePart<Body = Uint8Array> {
   readonly type: 'part';
   readonly run: number;
@@ -160,13 +169,13 @@ export interface Load {
   readonly path: string;
   /** The module's source texts. If they are absent, the child reads the files. */
   readonly texts?: ModuleTexts;
-  /** Where unread responses wait. Absent if the node has no disk. */
+  /** The directory for responses that their clients have not read yet. Absent if the node has no disk. */
   readonly spoolDirectory: string | undefined;
 }
 
 export type FromChild =
   | FromExecutor
-  /** The first one reports that the module has loaded. */
+  /** Shows that the child is responsive. The first heartbeat also reports that the module has loaded. */
   | { readonly type: 'heartbeat' }
   | { readonly type: 'unloadable'; readonly message: string }
   | { readonly type: 'uncaught'; readonly error: Thrown };

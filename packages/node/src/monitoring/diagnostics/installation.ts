@@ -6,7 +6,9 @@ import type { NodeConfig } from '../../config/config.ts';
 /** Files that are listed. The rest are counted. */
 const filesMax = 10_000;
 
-/** The names that a node creates. Other files are only counted, because their names may say anything. */
+/**
+ * Matches the files that a node creates. A bug report only counts other files, because their names may be sensitive.
+ */
 const ownFile =
   /^(unfinished-)?(superblock|lock|machine-name|crashed-(functions|peers)|state-marks|(addresses|peers|provider-keys|scrub)\.json|[a-z]+-\d+\.(wal|ckp|pack))$/;
 
@@ -28,7 +30,7 @@ async function describeDirectory(path: string): Promise<object> {
     // files.
     const listed = [...own.filter((name) => !isPack(name)), ...own.filter(isPack)].slice(0, filesMax);
     const files: object[] = [];
-    // One at a time, so that the log's writes do not wait behind them for a thread.
+    // Stat the files one at a time, so that log writes do not queue behind them in the thread pool.
     for (const name of listed) files.push(...(await describeFile(path, name)));
     const { type, blocks, bavail, bsize } = await statfs(path);
     const fileSystem = { type: `0x${type.toString(16)}`, totalBytes: blocks * bsize, freeBytes: bavail * bsize };

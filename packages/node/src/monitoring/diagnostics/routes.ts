@@ -4,7 +4,10 @@ import type { NodeParts } from '../node-parts.ts';
 import { describeInstallation } from './installation.ts';
 import { describeSystem } from './system.ts';
 
-/** Also an action on the client port, which any node forwards. */
+/**
+ * The admin route that describes the node's loaded certificates and keys. It is also served on the client port, where
+ * any node can forward it.
+ */
 export const credentialsPath = '/credentials';
 
 export function loadedCredentials(
@@ -28,7 +31,8 @@ export function diagnosticRoutes(parts: NodeParts): readonly AdminRoute[] {
   };
   const serveCredentials: AdminRoute['serve'] = (_, response) => replyJson(response, 200, loadedCredentials(parts));
   return [
-    // Only `read`, because a lagging node admits no `admin`, and may be the one that needs a bug report.
+    // Require only the `read` role. A lagging node refuses requests that need `admin`, and may be the very node that
+    // needs a bug report.
     { path: '/diagnostics', method: 'GET', role: 'read', serve },
     // This route needs the admin role, because it names the holders of tokens.
     { path: credentialsPath, method: 'GET', role: 'admin', serve: serveCredentials },

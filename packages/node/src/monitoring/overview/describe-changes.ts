@@ -54,7 +54,7 @@ function* membership({ row: before }: Observation, { row }: Observation): Iterab
 }
 
 function* checkpoints({ row: before }: Observation, { row }: Observation): Iterable<Change> {
-  // At a boot, the checkpoint is one that was found on disk, and not a new one.
+  // Report no checkpoint at boot, when it was merely found on disk.
   if (before.health === undefined || row.checkpoint === before.checkpoint) return;
   yield { kind: 'checkpoint', level: 'info', message: `Checkpoint at op ${row.checkpoint}` };
 }

@@ -51,8 +51,8 @@ export interface Reading {
 const skewMs = 2_000;
 
 /**
- * Whether the position has jumped, so that its difference is no count of commands. When a tenant arrives from another
- * cluster, the position moves to the current time in microseconds.
+ * Whether the log position has jumped between two readings, so that their difference is not a count of commands. That
+ * happens when a tenant arrives from another cluster, which sets the position to the current time in microseconds.
  */
 function hasSkipped(before: Reading, now: Reading, timeMs: number): boolean {
   const elapsedMs = now.monotonicMs - before.monotonicMs;

@@ -41,7 +41,7 @@ export function overviewRoutes(parts: NodeParts, guard: AdminGuard): readonly Ad
 
   const overview = (after: string, capacity: NodeCapacity): NodeOverview => {
     const [, cursorRun, ...sequences] = /^(\w+)\.(\d{1,15})\.(\d{1,15})$/.exec(after) ?? [];
-    // The cursor of another node, or of an earlier run, starts over.
+    // Start from the beginning if the cursor came from another node, or from before this node's restart.
     const [event = 0, sample = 0] = cursorRun === run ? sequences.map(Number) : [];
     const status = history.observe().row;
     const later = { events: history.events.after(event), samples: history.load.after(sample) };

@@ -8,8 +8,8 @@ import { type HttpListener, SimpleResponse } from './simple-response.ts';
 /** A connection is no longer read once it has this many unanswered requests. */
 export const unansweredMax = 32;
 /**
- * Bytes parsed in one turn. The minimum holds fewer than `unansweredMax` requests, and keeps a body of blank lines
- * cheap.
+ * The bytes of one connection that are parsed per scheduler turn. `min` is too small to hold `unansweredMax` requests,
+ * but large enough that a body of blank lines does not take a turn for each.
  */
 const sliceBytes = { min: 512, max: 16_384 } as const;
 const noBytes = Buffer.alloc(0);
@@ -35,8 +35,8 @@ export interface HttpIntakeOptions {
    */
   readonly callerOf: (socket: Socket) => unknown;
   /**
-   * Gets each request once the body that came with it is parsed. With it, simple requests bypass the server and its
-   * listeners.
+   * Called with each request, once the body bytes that arrived with it are parsed. If it is set, simple requests (see
+   * simple-request.ts) bypass Node's HTTP server and its listeners.
    */
   readonly request?: HttpListener;
   /** Called after each read from a socket. */
@@ -67,7 +67,7 @@ export class HttpIntake {
   private readonly connections = new WeakMap<Socket, Connection>();
   private readonly batch = new Batch();
 
-  /** Call it before putting TLS in front of the server. */
+  /** Takes over the server's connections. Construct this before putting TLS in front of the server. */
   constructor(server: Server, options: HttpIntakeOptions) {
     server.on('connection', (socket) =>
       this.connections.set(socket, new Connection(server, socket, this.batch, options)),
@@ -84,7 +84,9 @@ export class HttpIntake {
     server.on('checkExpectation', (_, response) => response.writeHead(417, { connection: 'close' }).end());
   }
 
-  /** Call it in the `upgrade` listener. Bytes that were not parsed stay in the socket. */
+  /**
+   * Stops parsing a socket as HTTP. Call it in the `upgrade` listener. Bytes that were not parsed stay in the socket.
+   */
   release(socket: Socket): void {
     this.connections.get(socket)?.release();
     this.connections.delete(socket);
@@ -92,8 +94,9 @@ export class HttpIntake {
 }
 
 /**
- * Stands between a socket and its parser. Bytes that must wait go back into the paused socket, which keeps backpressure
- * and the order of `end`. The parser pauses the socket too, but only in a turn, so no wait here ends such a pause.
+ * Feeds a socket's bytes to Node's HTTP parser, one slice per scheduler turn. Bytes that must wait are pushed back into
+ * the paused socket, which preserves backpressure and keeps `end` after the data. The parser may pause the socket too,
+ * but only during a turn, so resuming after a wait never undoes the parser's pause.
  */
 class Connection implements Iterator<Step, void> {
   private readonly server: Server;
@@ -102,9 +105,9 @@ class Connection implements Iterator<Step, void> {
   private readonly options: HttpIntakeOptions;
   private readonly account: InputAccount;
   private readonly parse: (bytes: Buffer) => void;
-  /** `queued` waits for a turn, and `full` for the end of a response. */
+  /** `queued`: waiting for the scheduler. `turn`: being parsed. `full`: not read until a pending response ends. */
   private state: 'idle' | 'queued' | 'turn' | 'full' = 'idle';
-  /** The bytes for a turn that starts at once. */
+  /** The chunk that has just arrived, which is parsed directly if the scheduler runs this connection at once. */
   private offered: Buffer | null = null;
   /** The responses to the requests that this turn has parsed. */
   private readonly parsed: ServerResponse[] = [];
@@ -139,8 +142,8 @@ class Connection implements Iterator<Step, void> {
     this.server = server;
     this.socket = socket;
     this.options = options;
-    // The request's body is later scheduled under another account. `isRelayed` keeps the two from counting as competing
-    // callers.
+    // Set `isRelayed`, because the request's body is later scheduled under its token's account. The two accounts would
+    // otherwise look like competing callers, and be throttled.
     this.account = { tenant: 'http', caller: options.callerOf(socket), isRelayed: true };
     // Replace the `data` listener that the server has just added, and keep it as the parser. Adding a listener also
     // stops the server from reading the socket natively.
@@ -165,7 +168,7 @@ class Connection implements Iterator<Step, void> {
     this.socket.pause().unshift(chunk);
   };
 
-  /** Takes one turn. */
+  /** Called by the scheduler to parse one slice of the connection's input. */
   next(): typeof done {
     const { offered, socket } = this;
     this.offered = null;
@@ -174,8 +177,9 @@ class Connection implements Iterator<Step, void> {
     if (offered !== null) this.parseSlice(offered);
     else {
       socket.resume().read();
-      // A turn can run inside the socket's own `push`, after which Node may stop the descriptor. An empty chunk ends
-      // the read that the stream believes to be pending, so that the next one starts the descriptor again.
+      // Push an empty chunk to clear the stream's flag that a read is pending, so that the next `read` restarts the
+      // socket. This code can run inside the socket's own `push`, after which Node.js may stop reading from the
+      // descriptor.
       socket.push(noBytes);
     }
     return done;
@@ -224,8 +228,8 @@ class Connection implements Iterator<Step, void> {
   }
 
   /**
-   * Returns false if Node must parse the chunk. Finding that out needs no turn, because it costs about as much as the
-   * read did.
+   * Handles the chunk on the fast path if it is exactly one simple request (see simple-request.ts). Returns false if
+   * Node's parser must take it. The check bypasses the scheduler, because it costs no more than the read did.
    */
   private takeSimple(chunk: Buffer): boolean {
     if (this.owedBytes !== 0) return false;

@@ -14,26 +14,34 @@ export const inputsPerIteration = 256;
 export const iterationMs = 5;
 /** Time that one caller gets before the next. */
 const slotMs = 1;
-/** A step on fewer bytes is short whatever they hold. If it takes long, the process was stalled. */
+/**
+ * A step on at least this many bytes counts as large, and its caller is penalized if it is slow. A smaller step can be
+ * slow only because the process stalled.
+ */
 export const largeStepBytes = 16_384;
 /** After a large step, its caller rests for this multiple of the time beyond `iterationMs`. */
 const restFactor = 3;
-/** Half the time after which a client presumes a silent connection dead. */
+/**
+ * The longest that a caller's inputs are paused after a slow step. It is half the time after which a client presumes a
+ * silent connection dead.
+ */
 const restMsMax = 1_000;
 /** A caller rests only if another has sent something within this time. */
 const contentionMs = 2_000;
 
-/** Whose time an input uses. */
+/** The tenant and caller to which an input's processing time is charged. */
 export interface InputAccount extends Account {
   readonly holder?: Caller | undefined;
   /**
-   * Set for what the HTTP API passes on. That caller has been counted at its own connection, and does not compete with
-   * itself.
+   * Set for input that the HTTP API passes on for a caller who also has another account. Such input is not evidence of
+   * competing callers.
    */
   readonly isRelayed?: boolean;
 }
 
-/** `source` is the connection. */
+/**
+ * The scheduling account of an input, from its token's holder and from `source`, the connection on which it arrived.
+ */
 export function inputAccountOf(holder: Caller | undefined, source: unknown, isRelayed = false): InputAccount {
   const { tenant, caller } = accountOf(holder, source);
   return { tenant, caller, holder, isRelayed };
@@ -66,8 +74,8 @@ interface Job {
 /** One caller's inputs, in order. It exists while it has any, or rests. */
 type Inputs = Lane<{ first: Job | null; last: Job | null }, InputAccount>;
 
-// Keep generators out of closures. V8 gives each new generator function its own prototype, which slows every call of
-// `next`.
+// Runs `steps` and settles a promise with the result. It is declared at module level because V8 gives each generator
+// function that a closure creates its own prototype, which slows every call of `next`.
 function* settle<T>(steps: Steps<T>, resolve: (value: T) => void, reject: (error: unknown) => void): Steps {
   try {
     resolve(yield* steps);

@@ -35,7 +35,8 @@ function parseText(start: Buffer): ProxyHeader {
   const [, protocol, source = '', destination = '', ...ports] = start.toString('latin1', 0, end).split(' ');
   if (protocol === 'UNKNOWN') return { kind: 'complete', bytes, address: null };
   if (protocol !== 'TCP4' && protocol !== 'TCP6') return invalid('its protocol is not TCP4, TCP6 or UNKNOWN');
-  // The families are not compared, because a proxy behind another one can name an IPv6 caller and its own IPv4 address.
+  // Do not require both addresses to be of one IP family. A proxy behind another proxy can name an IPv6 caller and its
+  // own IPv4 address.
   if (isIP(source) === 0 || isIP(destination) === 0 || ports.length !== 2 || !ports.every(isPort))
     return invalid('it does not have two addresses and two ports');
   return { kind: 'complete', bytes, address: source };
@@ -68,7 +69,10 @@ function parseBinary(start: Buffer): ProxyHeader {
 const mayBegin = (start: Buffer, signature: Buffer): boolean =>
   signature.every((byte, at) => at >= start.length || start[at] === byte);
 
-/** `start` is all that a connection has sent. Neither an HTTP request nor a TLS handshake begins like a header. */
+/**
+ * Parses the PROXY header, if any, in `start`, the bytes that a connection has sent so far. The header cannot be
+ * confused with the start of an HTTP request or a TLS handshake.
+ */
 export function parseProxyHeader(start: Buffer): ProxyHeader {
   if (mayBegin(start, textSignature)) return parseText(start);
   if (!mayBegin(start, binarySignature)) return { kind: 'absent' };

@@ -25,15 +25,18 @@ export interface ProxyProtocolOptions {
 
 /**
  * Takes one PROXY header off each connection of a trusted proxy. The header is optional, because a listed proxy may set
- * `X-Forwarded-For` instead, and a listed subnet may hold clients too. A second header would be the caller's own, and
- * fails as HTTP.
+ * `X-Forwarded-For` instead, and a listed subnet may hold clients too. Only the first header is read: a second one
+ * would be forged by the client, and is rejected as invalid HTTP.
  */
 export class ProxyProtocol {
   private readonly logger: Logger;
   private readonly throttle = new LogThrottle();
   private readonly waiting = new Set<Socket>();
 
-  /** Call it after putting TLS in front of the server, and before `budget.guard`. */
+  /**
+   * Wraps the server's connection listeners. Construct this after putting TLS in front of the server, and before
+   * `budget.guard`.
+   */
   constructor(server: Server, { isFromProxy, logger }: ProxyProtocolOptions) {
     this.logger = logger;
     const listeners = server.listeners('connection');
@@ -52,7 +55,10 @@ export class ProxyProtocol {
     });
   }
 
-  /** Ends the connections that the server does not know yet. */
+  /**
+   * Destroys the connections that are still waiting for their PROXY header, because the HTTP server has not received
+   * them and so cannot close them.
+   */
   close(): void {
     for (const socket of this.waiting) socket.destroy();
   }

@@ -13,12 +13,15 @@ const headMax = { bytes: 8192, headers: 64 } as const;
 export const blankLine: Buffer = Buffer.from('\r\n\r\n');
 
 /**
- * Visible ASCII, and one space after each colon. It takes linear time, because each repetition ends at a character that
- * it excludes.
+ * Matches a request head of only printable ASCII, with a space after each header's colon. Matching takes linear time,
+ * because each repetition ends at a character that it excludes.
  */
 const simpleHead = /^(?:GET|POST|PUT|PATCH|DELETE|HEAD|OPTIONS) \/[!-~]* HTTP\/1\.1\r\n(?:[\w-]+: [ -~]*\r\n)+$/;
 
-/** Rules out the headers to which Node gives a meaning or a form of their own. */
+/**
+ * Whether a header may take the fast path. Headers that Node.js treats specially, such as `transfer-encoding`, must go
+ * through its parser.
+ */
 function isSimpleHeader(name: string, value: string): boolean {
   switch (name) {
     case 'content-length':
@@ -43,7 +46,7 @@ function readHeaders(head: string, from: number): IncomingHttpHeaders | null {
     const end = head.indexOf('\r', colon);
     const name = head.slice(at, colon).toLowerCase();
     const value = head.slice(colon + 2, end);
-    // This finds a repeated name, and also an inherited one such as `__proto__`.
+    // Leave repeated headers to Node's parser. The `undefined` test also catches inherited names such as `__proto__`.
     if (headers[name] !== undefined || count === headMax.headers || !isSimpleHeader(name, value)) return null;
     headers[name] = value;
     at = end + 2;

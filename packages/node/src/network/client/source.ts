@@ -5,17 +5,23 @@ import type { HttpRequest } from './simple-request.ts';
 
 /** Where a client connection comes from, as the node that accepted it has found. */
 export interface Source {
-  /** The key of a visitor's limits. */
+  /** The client's address, by which the limits of anonymous callers are counted. */
   readonly address: string;
-  /** Set for a node's relay: the start of the tokens that the node vouches for. */
+  /**
+   * Set if a node uses this connection to call on behalf of others: the secret prefix of the tokens that name those
+   * callers (see fleet/relay.ts).
+   */
   readonly relayKey?: string;
-  /** Set if that node is of another cluster. */
+  /** The id of the relaying node's cluster, if that is not this cluster. */
   readonly cluster?: string;
-  /** Set if it came through the HTTPS port: the URL that it dialled. */
+  /** The URL that the client dialled, if it connected through the public HTTPS port. */
   readonly publicEndpoint?: string | undefined;
 }
 
-/** Carries a `Source` to the target of a forwarded connection, under the forwarding proof. */
+/**
+ * The header that carries a `Source` when one node forwards a connection to another. The forwarding node's HMAC covers
+ * it.
+ */
 export const sourceHeader = 'x-kimberlite-source';
 const relayMark = 'relay ';
 const publicMark = ' via ';
@@ -27,8 +33,8 @@ export const relaySource = (relayKey: string, cluster?: string): Source => ({
 });
 
 /**
- * Takes a Host header that `OriginCheck` has allowed, which may be any name under `.localhost`. A long one is ignored,
- * because a status row repeats it for each member and must fit its share of a frame.
+ * The `wss://` URL for a Host header that `OriginCheck` has allowed. Returns undefined if it is too long, as a name
+ * under `.localhost` can be: a status row repeats the URL for each member, and has a size limit.
  */
 export function publicEndpointOf(host: string | undefined): string | undefined {
   const { origin } = new URL(`wss://${host}`);
@@ -46,7 +52,10 @@ export function formatSource({ address, relayKey, cluster, publicEndpoint }: Sou
  */
 const connectionOf = ({ socket }: HttpRequest): string => `${socket.remoteAddress}#${socket.remotePort}`;
 
-/** The request's proof must have been checked. A node of protocol version 3 sends no source. */
+/**
+ * Reads the `Source` of a connection that a peer has forwarded. The caller must have verified the peer's HMAC. A node
+ * of protocol version 3 sends no source.
+ */
 export function forwardedSource(request: HttpRequest): Source {
   const [address = connectionOf(request), publicEndpoint] =
     request.headers[sourceHeader]?.toString().split(publicMark) ?? [];
@@ -57,7 +66,7 @@ export function forwardedSource(request: HttpRequest): Source {
 
 const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIPv4(address) ? 'ipv4' : 'ipv6');
 
-/** Each is an address or a subnet. */
+/** Builds a matcher for the trusted proxies, each of which is an IP address or a CIDR subnet. */
 export function proxyList(proxies: readonly string[]): BlockList {
   const list = new BlockList();
   for (const [address = '', prefix] of proxies.map((proxy) => proxy.split('/'))) {
@@ -67,7 +76,7 @@ export function proxyList(proxies: readonly string[]): BlockList {
   return list;
 }
 
-/** Null unless it is an IP address. Some proxies add the port. */
+/** Extracts an IP address, without the port that some proxies add. Returns null if the text is not an IP address. */
 function plainAddress(text: string): string | null {
   const [, bracketed, dotted] = /^(?:\[([^\]]*)\]|([\d.]+))(?::\d+)?$/.exec(text) ?? [];
   const [address = ''] = (bracketed ?? dotted ?? text).replace(/^::ffff:(?=\d+\.)/i, '').split('%', 1);
