@@ -46,7 +46,7 @@ export { writeDirectly } from './transport/direct-write.ts';
 export { receiveSmallFrames, smallFrame } from './transport/small-frames.ts';
 export { type Driver, failure, type JsonCallReport };
 
-/** Stands for the enclosing node. It is never resolved. */
+/** A placeholder endpoint for the node that this client runs in. Its host name is never looked up. */
 const ownEndpoint = 'ws://this-node';
 
 /** How a client dials the clusters that its tenants have moved to. */

@@ -2,7 +2,7 @@
 export interface TokenHints {
   /** Equal for tokens that a node treats as one identity. */
   readonly identity: string;
-  /** NaN if the token lacks the claims. */
+  /** The token's total lifetime, from its `iat` and `exp` claims. NaN if it lacks either. */
   readonly lifetimeMs: number;
   readonly expiresAtMs: number;
 }

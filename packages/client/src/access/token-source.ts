@@ -14,7 +14,10 @@ export type SessionToken = () => string | null | Promise<string | null>;
 const fetchTimeoutMs = 10_000;
 /** The shortest time between two calls of a token function. */
 const fetchIntervalMs = 100;
-/** After a failure, calls fail at once for a pause that doubles up to this length. */
+/**
+ * After the token function fails or its token is refused, requests for a token fail at once during a pause. The pause
+ * doubles with each failure, up to this length.
+ */
 const pauseMaxMs = 1_000;
 /** While the function returns null, it is called after pauses that double up to this length. */
 const signedOutPauseMaxMs = 10_000;
@@ -43,11 +46,19 @@ export class TokenSource implements Credentials {
   /** The timer that starts the next call of the token function, or times out the running one. */
   #timer: Timer | undefined;
   #isClosed = false;
-  /** Set once the application uses `mutate` or changes the user with `setToken`. */
+  /**
+   * Whether calls wait for a new token, instead of failing, when the token has expired or is temporarily unavailable.
+   * It is set once the application uses `mutate` or changes the user with `setToken`.
+   */
   isPatient = false;
-  /** Whether null from the function connects as a visitor. Otherwise it is a temporary failure. */
+  /**
+   * Whether the client connects as an anonymous visitor when the token function returns null. If false, null counts as
+   * a temporary failure.
+   */
   mayVisit = false;
-  /** Set from a revocation or a visit until the next token. */
+  /**
+   * True after the token has been revoked or the client has become an anonymous visitor, until it gets another token.
+   */
   isSignedOut = false;
   wasAccepted = false;
   #visits = 0;
@@ -78,8 +89,8 @@ export class TokenSource implements Credentials {
   request(): string | null {
     if (this.#isUsable) return null;
     if (this.#isClosed) return 'the client was closed';
-    // Do not retry a token that was given as a string while calls wait for its replacement. It stays expired, so they
-    // would keep dialling in vain.
+    // While calls wait for the application to replace a fixed token, do not offer that token again. It is still
+    // expired, so the client would keep reconnecting in vain.
     if (this.keepsCalls && !this.canRefresh) return this.problem;
     if (this.#failure === null || performance.now() >= this.#failure.untilMs) this.#renew();
     return this.problem;

@@ -55,7 +55,10 @@ function hasChanges({ columns, references, checks }: TableShape, command: AlterT
   );
 }
 
-/** `$tables` lists large ints and bytes as text. A rejection has them as values. */
+/**
+ * Converts a primary key as `$tables` lists it, with large ints and bytes as text, to the typed values that a rejection
+ * carries.
+ */
 function keyValues({ columns }: TableShape, key: Row): Row {
   const valueOf = (name: string, shown: Value): Value =>
     columnRules[columns.get(name)?.type ?? 'text'].toCell(shown) ?? shown;
@@ -74,7 +77,10 @@ function failureOf(row: Row, command: AlterTable, position: number): Failure | n
   return { position, code: 'StateTransitionFailed', problem, key: null };
 }
 
-/** Executes an AlterTable and waits for its end. A violation has the same code and key at any table size. */
+/**
+ * Executes an AlterTable and waits until it has finished. A row that violates the change gives the same error code and
+ * key whether the table was checked at once or, being large, in the background.
+ */
 export async function alterTable(
   database: Executor,
   command: AlterTable,

@@ -35,7 +35,7 @@ export interface Progress {
 
 /** The most rows in a batch, leaving one command to record progress. A batch this small hardly delays other writes. */
 const batchRowsMax = transactionPartsMax - 1;
-/** Conflicts in a row after which a backfill gives up on a row that others keep writing. */
+/** After this many consecutive conflicts, a backfill gives up on a row that other clients keep writing. */
 const conflictsMax = 500;
 /** The longest random pause after a conflict on a single row, in milliseconds. */
 const pauseMsMax = 20;
@@ -59,7 +59,7 @@ function weightOf(where: unknown): number {
   );
 }
 
-/** One step's values for one table. */
+/** Writes the values that one migration step backfills into one table. */
 export class Backfill {
   private readonly migrating: Migrating;
   private readonly table: StepTable;
@@ -169,8 +169,9 @@ export class Backfill {
   }
 
   /**
-   * The version of a busy row changes before every commit. This guard covers only the columns that decided the new
-   * values. Null if a guard cannot express that.
+   * Builds a precondition that the columns from which the new values were computed are unchanged, or returns null if a
+   * condition cannot express that. It replaces the version check for a busy row, whose version changes before every
+   * commit.
    */
   private guardOf(row: Row, used: ReadonlySet<string>): Where | null {
     const { columns } = this.table;
@@ -186,7 +187,8 @@ export class Backfill {
     if (!(error instanceof KimberliteError) || error.outcome !== 'not-applied' || isOvertaken(error)) throw error;
     const { code, details } = error;
     const isConflict = code === 'PreconditionFailed' || code === 'RowNotFound';
-    // The checks of large rows can be too much work for one transaction.
+    // `StateTransitionFailed` also calls for a smaller batch, because checking large rows can exceed a transaction's
+    // work limit.
     const isTooLarge = (code === 'RequestTooLarge' || code === 'StateTransitionFailed') && rows.length > 1;
     const isThrottled = code === 'QuotaExceeded' && error.retryable;
     if (isConflict && conflicts >= conflictsMax) {
@@ -205,7 +207,7 @@ export class Backfill {
     await sleep(pauseMs, this.migrating.call.signal);
   }
 
-  /** Names the step and the row. */
+  /** Returns the error with the migration step and the row's key added to its message. */
   private failure(
     { code, message, retryable, outcome, details }: KimberliteError,
     row: Row | undefined,

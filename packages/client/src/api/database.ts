@@ -67,7 +67,7 @@ export class Database implements Executor {
   }
 
   /**
-   * Keeps Vue from proxying it, because `internals` knows it by identity.
+   * A custom tag keeps Vue from wrapping this object in a proxy, which would not be found in the `internals` map.
    * @internal
    */
   get [Symbol.toStringTag](): string {
@@ -264,7 +264,8 @@ export class Database implements Executor {
     const mistake = checkWriteOptions(options, input) ?? checkCommand(options) ?? checkCommand(input);
     if (mistake !== null) return Promise.resolve({ type: 'failure', failure: mistake });
     const { idempotencyKey } = options;
-    // Under SQL's null rules, conditions must be rewritten first.
+    // Try to encode the input directly. With SQL's null rules, that is not allowed for a command with conditions,
+    // because `encode` must rewrite them first.
     let packed = this.driver.encodeShort(input, idempotencyKey, !this.conversion.isSql);
     if (packed === null) {
       const encoded = this.encode(idempotencyKey === undefined ? input : withId(input, idempotencyKey));
@@ -279,7 +280,10 @@ export class Database implements Executor {
     return hasId ? sent.then(retryableWithKey) : sent;
   }
 
-  /** Encodes a command that must be converted first, such as one with a Date, or words its error. */
+  /**
+   * Converts, validates and encodes a command that could not be encoded directly, such as one with a Date. Returns a
+   * failure if it is invalid.
+   */
   private encode(command: object): Result<Uint8Array, CallFailure> {
     try {
       const valid = validate(convertInput(command, this.conversion));

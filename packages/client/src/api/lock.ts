@@ -37,7 +37,7 @@ const table = '_locks';
 const columns = { name: 'text', holder: 'text' } as const;
 
 const ttlMsDefault = 10_000;
-/** A shorter TTL would not outlast a failover. */
+/** The shortest TTL allowed. With a shorter one, a lock could expire during a failover. */
 const ttlMsMin = 1_000;
 const timeoutMsDefault = 30_000;
 /**
@@ -145,7 +145,8 @@ export class Lock {
     const { tenant, name, holder, ttlMs } = this;
     const askedMs = performance.now();
     try {
-      // A slow live query must not delay the confirmation, or the lock would count as lost.
+      // Send the renewal as `urgent`, so that its result does not wait for live queries to catch up. A slow one could
+      // otherwise delay it until the lock counts as lost.
       const options = { signal: this.ended.signal, timeoutMs: ttlMs, [urgent]: true };
       await changeOf(tenant, { name, holder }, (rows) => rows.update({ name }, { holder }, { ttlMs }), options);
       if (!this.ended.signal.aborted) this.confirmed(askedMs);
@@ -214,7 +215,7 @@ export async function acquireLock(tenant: LockTenant, name: string, options: Loc
       const urgently = { ...inTime(), ttlMs, [urgent]: true };
       const { position } = await rows.insert({ name, holder }, urgently);
       const lock = new Lock(tenant, { name, holder, token: position, ttlMs }, askedMs);
-      // The TTL may have elapsed before the reply arrived, and the caller would then miss the `lost` event.
+      // Do not return a lock whose TTL elapsed before the reply arrived: the caller would miss its `lost` event.
       if (!lock.lost.aborted) return lock;
       giveBack();
     } catch (error) {

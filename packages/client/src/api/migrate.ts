@@ -60,7 +60,7 @@ export interface Migration {
   readonly kept?: readonly string[];
 }
 
-/** Another client made the change first, perhaps differently, or is still making one. */
+/** The errors which mean that another client has made the change first, perhaps differently, or is still making one. */
 const overtaken: readonly ErrorCode[] = [
   'TableAlreadyExists',
   'ColumnAlreadyExists',
@@ -152,8 +152,8 @@ const needsConstraints = (work: Work): boolean =>
 async function withinVersion(database: Executor, plan: Plan): Promise<Plan> {
   const newer = plan.stages.filter(({ works }) => works.some(needsConstraints));
   const driver = newer.length === 0 ? undefined : internals.get(database)?.driver;
-  // A cluster that checks types is new enough for constraints. Do not ask it for its version, because the tenant may
-  // have moved away from it.
+  // Skip the version request if the cluster accepts `types`, because it is then new enough for constraints too. The
+  // request could also reach the wrong cluster if the tenant has moved.
   const endpoint = driver?.acceptsTypes ? null : driver?.look().connectedTo;
   const version = driver && endpoint ? await versionInForce(driver.access, endpoint) : null;
   if (version === null || isInForce('constraints', version)) return plan;
@@ -228,7 +228,8 @@ class Migrator {
   }
 
   /**
-   * A client that works on a step which another has finished can fail in any way, because later steps change the table.
+   * Whether a stage failed because another client got there first. Any error counts if the migration log shows the step
+   * as done, because that client's later steps may have changed the table in any way.
    */
   private async hasLostRace({ entry }: Stage, error: unknown): Promise<boolean> {
     if (error instanceof KimberliteError && (overtaken.includes(error.code) || this.runner.mayBeReplay)) return true;
@@ -293,7 +294,7 @@ export class TenantMigration {
       if (plan.refused.length > 0) throw refusalOf(plan);
       const stages = choose(survey);
       if (!(await migrator.apply(stages, catalogue, guard))) continue;
-      // An index may still be building, whichever client created it.
+      // Wait for every wanted index that is still building, even if another client created it.
       const ready = catalogue.indexes.filter(({ state }) => state === 'ready').map(({ index }) => index);
       const postponed = plan.stages.filter((stage) => !stages.includes(stage)).flatMap(indexesCreatedBy);
       const skipped = new Set([...ready, ...postponed]);
@@ -305,7 +306,7 @@ export class TenantMigration {
     }
   }
 
-  /** The changes that no result has listed yet, as after a run that failed halfway. */
+  /** Returns and clears the changes that were made but not yet reported, for example by a run that failed halfway. */
   takeChanges(): string[] {
     return this.migrator.changes.splice(0);
   }

@@ -42,7 +42,7 @@ export class ReadSet {
   async read(input: QueryInput, after: number, isByKey: boolean): Promise<QueryResult> {
     assertOpen(this.recording);
     const asked = this.check(copyInput(input));
-    // The commit compares the result's digest, and needs no types.
+    // Record the query without `types`, because the commit only compares the digest of its result.
     const { types: _expected, ...query } = asked;
     const writes = this.writesTo(query.table, after);
     if (writes.some((write) => mayOverlap(write, query.where ?? {}, isByKey))) throw readAfterWrite(query.table);

@@ -21,7 +21,7 @@ export class ReadingTable<R extends object = Row> extends TransactionTable<R> {
     super(target, recording);
     this.reader = (isByKey) => {
       const after = recording.commands.length;
-      // A table's reads use only `query`.
+      // The cast is safe, because `Table` calls only `query` on its executor when it reads.
       const executor = { query: (query: QueryInput) => reads.read(query, after, isByKey) } as Executor;
       return new Table(executor, target.tenantId, target.name, target.mapping);
     };

@@ -15,8 +15,8 @@ type Requirement = Extract<Work, { kind: 'require' }>;
 type FillRow = (key: Key) => Promise<void>;
 
 /**
- * For how long alterations may lose the race against such writes, unless the call has a timeout, and the pause after
- * each.
+ * How long to keep retrying the alteration while other clients' writes of null make it fail, unless the call has its
+ * own timeout. `pauseMs` is the pause between attempts.
  */
 const racingMsDefault = 30_000;
 const pauseMs = 10;
@@ -24,8 +24,8 @@ const pauseMs = 10;
 const inFlightMax = 256;
 
 /**
- * Changes arrive faster than one row is filled, so rows are filled concurrently. Errors are ignored: the alteration
- * names each row that remains, and filling it then reports the error.
+ * Backfills each row whose column the watch reports as null. Rows are filled concurrently, to keep up with the changes.
+ * Errors are ignored: the alteration names each row that remains, and filling it then reports the error.
  */
 async function fillWatched(
   watch: Watch,

@@ -21,9 +21,9 @@ import { Backfill, isOvertaken, type Migrating, type Progress } from './backfill
 import type { Key } from './key-windows.ts';
 import { requireColumn } from './require-column.ts';
 
-// Runs one stage of a plan without a lock, so a client that dies or pauses blocks no other. All clients that work on an
-// entry of the log derive the same idempotency keys from its claim. A command that arrives late, after later steps, is
-// therefore a replay.
+// Runs one stage of a migration plan without a lock, so a client that dies or pauses blocks no other. The stage's entry
+// in the migration log holds an id, its claim, from which all clients derive the same idempotency keys. A slow client's
+// command that arrives after later steps is therefore recognised as a repeat, and changes nothing.
 
 /** How often a client polls another client's backfill. It takes over after `stalledMs` without progress. */
 const pollMs = 50;

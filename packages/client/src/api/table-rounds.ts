@@ -10,8 +10,8 @@ import type { Target } from './target.ts';
 import { mappedQuery } from '../calls/row-mapping.ts';
 
 /**
- * How a node runs a table's live query. The function throws if the query is invalid. Undefined for an application's own
- * executor.
+ * Returns a function that describes a table's live query for a node to run, and throws if the query is invalid. Returns
+ * undefined if `database` is the application's own `Executor` instead of an SDK client.
  */
 export function tableRounds<R>(
   { database, tenantId, name, mapping }: Target,

@@ -60,8 +60,9 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> ext
     this.mapping = mapping;
   }
 
-  // The last overload of each of these writes keeps a function that returns a plain `WriteResult` assignable to it.
-  // With overloads, the compiler compares such a function for `Names = any`, which returns no row.
+  // The last overload of each write exists so that a function which returns a plain `WriteResult`, such as a mock,
+  // stays assignable to the method. For an overloaded method, the compiler checks that with `Names = any`, whose result
+  // has no row.
 
   override insert<const Names extends ReturningInput = never>(
     row: New | Dated<New>,
@@ -230,7 +231,10 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> ext
     return mapping.loose.convert(this.tenantId, show, options);
   }
 
-  /** The common writes add their options in place, because copying costs more than encoding the command. */
+  /**
+   * Sends a write of one row. In the common case, it adds the options to `command` itself, because copying the command
+   * would cost more than encoding it.
+   */
   private writeRow<Result>(
     command: Draft,
     options: (WriteOptions & IfVersion & Expiry<number | Date>) | undefined,

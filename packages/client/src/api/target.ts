@@ -5,7 +5,10 @@ import type { ClientMapping } from '../calls/row-mapping.ts';
 import type { TableDefinition } from '../schema/define-table.ts';
 import { schemaMapping } from '../schema/schema-mapping.ts';
 
-/** The table that a handle reads and writes. Only a defined table has a mapping. */
+/**
+ * The table that a handle reads and writes. `mapping` converts its rows, and exists only for a table that was given as
+ * a definition instead of a name.
+ */
 export interface Target {
   readonly database: Executor;
   readonly tenantId: number;

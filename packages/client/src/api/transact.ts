@@ -15,18 +15,27 @@ import { type Recording, resolvePending, startRecording, TransactionTable, withR
 
 // Runs the callback of `Tenant.transact` until it commits.
 
-// Runs that overlap on a row conflict, so a pause is measured in the duration of a run. It is random, up to a bound
-// that grows with each conflict until the rivals are spread out.
+// After a conflict, the transaction pauses for a random time, so that competing transactions stop overlapping. The
+// pause's upper bound is a multiple of one run's duration, and grows with each conflict.
 
-/** The factor by which the bound grows, from one run's duration. */
+/** Each conflict multiplies the pause's upper bound by this factor, starting from the duration of one run. */
 const pauseGrowth = 3;
-/** The largest bound, in runs. It spreads out a few hundred rivals. */
+/**
+ * The longest pause, as a multiple of one run's duration. It is enough to spread out a few hundred competing
+ * transactions.
+ */
 const pauseRunsMax = 243;
-/** The largest bound, in milliseconds. A run that waited for a failover must not cause a long pause. */
+/** The longest pause in milliseconds, so that a run which was slowed by a failover does not cause a very long one. */
 const pauseMsMax = 3_000;
-/** A pause polls the signal this often, because many calls may share it, and many listeners look like a leak. */
+/**
+ * How often a pause checks the abort signal. It polls instead of adding a listener, because many calls may share one
+ * signal, and Node reports many listeners as a leak.
+ */
 const pollMs = 50;
-/** A commit gets this long even just before the deadline. Otherwise contention would end in an unknown outcome. */
+/**
+ * The least timeout for a commit, even just before the call's deadline. Without it, a call that has used up its time on
+ * conflicts would time out during its last commit, with an unknown outcome.
+ */
 const commitMsMin = 1_000;
 /**
  * Identifies the command under an idempotency key. It is a constant, so that a retry matches the first call even if its
@@ -99,7 +108,8 @@ function storedValue(value: unknown, hasResults: boolean): string {
     throw refusal('idempotencyKey: cannot store the results of writes; return another value from the callback');
   }
   try {
-    // Store no value for a handle, which a callback without braces returns by accident.
+    // Store `undefined` if the callback returned `tx` or a table handle, as `(tx) => tx.table(t).insert(row)` does by
+    // accident.
     return encodeValue(value instanceof TransactionTable || value instanceof ReadingTransaction ? undefined : value);
   } catch (error) {
     throw refusal(`idempotencyKey: cannot store the callback's value, because ${(error as Error).message}`);

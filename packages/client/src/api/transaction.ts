@@ -102,7 +102,10 @@ export class TransactionTable<R extends object = Row> extends TableWrites<
     return this[performWrite]({ type: 'Upsert', row }, options);
   }
 
-  /** A write with a result returns a new handle, by which the callback can name that result. */
+  /**
+   * Records a write. If the write will have a result, this returns a new handle, which the callback can return to
+   * receive that result after the commit.
+   */
   protected [performWrite](draft: Draft, options: object | undefined): unknown {
     const { target, recording } = this;
     assertOpen(recording);

@@ -189,7 +189,8 @@ interface ClientControls<App> {
    * have switched, or after five seconds. A refused token shows in them and in {@link connection}.
    * @throws `TypeError` if the token is not a string, a function or `null`.
    */
-  // A `SessionToken` fits the second type. Naming it would break the fakes that keep their argument as a `Token`.
+  // The loosely typed function also accepts a `SessionToken`. Naming that type here would break applications' fake
+  // clients that store this argument as a `Token`.
   setToken(token: Token | (() => ReturnType<JSON['parse']>) | null): Promise<void>;
   /**
    * Shows the results of `preload` in {@link live} and {@link list} until current ones replace them all at once. A

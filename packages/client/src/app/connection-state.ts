@@ -3,7 +3,10 @@ import { inBackground, type Timer } from '../transport/timers.ts';
 import type { ConnectionState, Store } from './client-types.ts';
 import type { Logins } from './logins.ts';
 
-/** The state is polled while it has subscribers, so that the sessions do no work for it. */
+/**
+ * How often the connection state is polled while it has subscribers. Polling spares the sessions from having to report
+ * changes.
+ */
 const pollMs = 100;
 /**
  * How long the connection may be down before the status is `offline`. A failover or a new token interrupts it for less.

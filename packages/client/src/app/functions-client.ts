@@ -29,7 +29,10 @@ import { parsePreloaded } from './preload.ts';
 import { type Asked, pageSizeOf } from './query-key.ts';
 import { type Change, copyOf, ShownResults } from './shown-results.ts';
 
-/** The longest that an ended call, or `setToken`, waits for a frame. */
+/**
+ * A finished call, or `setToken`, resolves only once the live queries show its effect. This is the longest that it
+ * waits for them.
+ */
 const frameWaitMsMax = 5_000;
 /** How long preloaded queries run without a subscriber. Parts of a page may hydrate late. */
 const preloadedMs = 30_000;
@@ -39,7 +42,10 @@ const preloadedMs = 30_000;
  */
 const preloadedMax = 64;
 
-/** Joins the logins to the shown results. Also returns the first login's driver, which has yet to connect. */
+/**
+ * Builds a functions client from its logins, which make the calls, and the live results that it shows. Also returns the
+ * first login's driver, which has yet to connect.
+ */
 export function functionsClient(
   options: ConnectFunctionsOptions,
   access: Access,
@@ -54,11 +60,17 @@ export function functionsClient(
   let keptFor: Login['identity'];
   /** One function for each preloaded query, which releases that query. The oldest comes first. */
   const holds: (() => void)[] = [];
-  /** Ended calls that wait for a frame. Later ones must not overtake them. */
+  /**
+   * The number of finished calls that are waiting for the live queries to show their effect. Later calls must not
+   * resolve before them.
+   */
   let waiting = 0;
   let reached: Driver | undefined;
   const results = new ShownResults(open, false);
-  /** The queries that may lag have frames of their own, for which no call waits, and no optimistic updates. */
+  /**
+   * Queries with `mayLag` are published separately from the other results. No call waits for them, and optimistic
+   * updates do not apply to them.
+   */
   const lagging = new ShownResults(open, true);
   const resultsOf = (mayLag?: boolean): ShownResults => (mayLag ? lagging : results);
   const logins = new Logins(options.token, connect, loginChanged);
@@ -197,7 +209,8 @@ export function functionsClient(
     keptFor = mayKeep ? (keptFor ?? logins.current.identity) : undefined;
     logins.set(token ?? undefined);
     const { current } = logins;
-    // The user may have signed out, so the results must not outlast a function that keeps failing.
+    // Drop the kept results if the token function has not identified the user within the time limit, because the user
+    // may have signed out.
     if (keptFor) inBackground(() => !closed && keptFor && logins.current === current && loginChanged(), frameWaitMsMax);
     return shown();
   }

@@ -7,10 +7,13 @@ export type Snapshot = LiveCallSnapshot<unknown>;
 
 /** A running query or list. */
 export interface Source {
-  /** `loading` after a result means that the result for the latest round is not complete yet. */
+  /** Returns the current result. It can go back to `loading` after a result, while the next one is incomplete. */
   readonly read: () => Snapshot;
   readonly stop: () => void;
-  /** Whether `read` has left queries loading. Later rounds say nothing about their rows. */
+  /**
+   * Whether some of a list's pages are still loading. The list is then read again at the next update, even if it has
+   * reported no change.
+   */
   readonly isIncomplete?: () => boolean;
   readonly loadMore?: () => void;
 }
@@ -31,13 +34,13 @@ export interface ListValue extends Omit<PageResult, 'end'> {
 }
 
 interface Page extends Source {
-  /** Undefined until its first result says where it ends. */
+  /** The cursor at which the page ends. Undefined until its first result has arrived. */
   readonly until: End | undefined;
 }
 
 /**
- * The most pages, of 50 rows or more, that are added for one burst of new rows. The client's other queries wait for
- * those pages, so beyond this the list is cut short.
+ * When many rows are inserted at once, pages are split. This is the most pages, of 50 rows or more, that one such burst
+ * may add. Beyond it the list is cut short, because the client's other queries wait for the new pages.
  */
 const splitsMax = 20;
 /**
@@ -52,8 +55,9 @@ export const sourceOf = ({ subscribe, getSnapshot }: Store<Snapshot>, changed: (
 });
 
 /**
- * Follows a list as one live query per page. Each page covers the rows between two fixed cursors, and all pages move in
- * the same rounds, so no row is missed or repeated. `shown` is an earlier result, whose pages it continues.
+ * Follows a list as one live query per page. Each page covers the rows between two fixed cursors, and all pages are
+ * updated together from the same database state, so no row is missed or repeated. If `shown`, an earlier result, is
+ * given, the list starts with the same pages.
  */
 export function growingList(follow: (range: object) => Source, shown: ListValue | undefined): Source {
   const open = (after?: End, until?: End): Page => ({ until, ...follow({ after, until }) });
@@ -62,7 +66,7 @@ export function growingList(follow: (range: object) => Source, shown: ListValue 
     for (const page of pages.splice(at, count, ...added)) page.stop();
   };
   let shownRows = shown?.rows.length ?? 0;
-  /** The rows to load again after a fresh start. */
+  /** After the list has restarted from its first page, how many rows it must load to be as long as before. */
   let owedRows = 0;
   let splits = 0;
   let restarts = 0;

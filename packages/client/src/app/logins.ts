@@ -8,14 +8,23 @@ import { sleep } from '../transport/timers.ts';
 export interface Login {
   readonly calls: FunctionCalls;
   readonly tokens: TokenSource;
-  /** Null for a visitor, and undefined until the token function has returned. */
+  /**
+   * The user whom the token identifies. Null for an anonymous visitor, and undefined until the token function has
+   * returned.
+   */
   identity?: string | null;
   subject?: string | null;
-  /** Set while the token function returns null: the identity for which this login's private calls wait. */
+  /**
+   * While the token function returns null, the user who was last signed in. Calls that a visitor may not make wait for
+   * that user's next token.
+   */
   owner?: string | undefined;
-  /** The login that may repeat this visitor's refused calls, once the token function has returned a token. */
+  /**
+   * For a visitor's login, the login that replaced it when the token function returned a token. Calls that were refused
+   * to the visitor may be repeated there.
+   */
   heir?: Login;
-  /** A login of the same user, whose calls go first. */
+  /** An earlier login of the same user. Its pending calls must finish before this login sends any. */
   earlier?: Login | undefined;
   /** Calls that have not ended. */
   pending: number;
@@ -23,9 +32,11 @@ export interface Login {
 
 /** The interval between checks of whether an earlier login's calls have ended. */
 const drainMs = 50;
-/** Stands for the identity of a token function's first token. */
+/** A placeholder identity for the user whom the token function will name first, while it has only returned null. */
 const firstUser = 'first';
-/** With this token function, a login keeps its calls until `#renew` gives it a token. */
+/**
+ * A token function that never has a token. A login that uses it keeps its calls waiting until `#renew` gives it one.
+ */
 const noToken = (): null => null;
 
 /** A client's current login, and the earlier ones that still have calls to finish. */
@@ -36,7 +47,10 @@ export class Logins {
   readonly #connect: (tokens: TokenSource, token: Token | undefined) => FunctionCalls;
   readonly #changed: (before?: Login) => void;
 
-  /** `changed` is called after `set`, and without an argument when a token function has named the user. */
+  /**
+   * `changed` is called with the previous login after `set`, and without an argument when a token function has revealed
+   * who the user is.
+   */
   constructor(
     token: Token | undefined,
     connect: (tokens: TokenSource, token: Token | undefined) => FunctionCalls,
@@ -53,7 +67,8 @@ export class Logins {
 
   set(token: Token | undefined): void {
     const before = this.current;
-    // Stop waiting for the first user, whom the replaced token function will now never name.
+    // Fail the calls that were waiting for the old token function's first token, because that function will not be
+    // called again.
     if (before.owner === firstUser) before.owner = undefined;
     const unnamed = this.#find(firstUser);
     delete unnamed?.identity;
@@ -80,7 +95,7 @@ export class Logins {
     return this.all().findLast(({ identity }) => identity === wanted);
   }
 
-  /** Continues with the same function in a new login. */
+  /** Replaces the current login with a new one that uses the same token function, `source`. */
   #reopen(source: Token, owner?: string): void {
     const { isPatient } = this.current.tokens;
     this.set(source);

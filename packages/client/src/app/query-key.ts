@@ -2,7 +2,10 @@ import { isRecord } from '@kimberlite/language/values';
 import { encodeValue } from '../functions/values.ts';
 import type { ListOptions } from './client-types.ts';
 
-/** A function, its input, and the page size if it is followed as a list. Only `preload` records whether it may lag. */
+/**
+ * A requested query: the function's name, its input, and a page size if it is followed as a list. Only `preload` sets
+ * `mayLag`.
+ */
 export type Asked = readonly [name: string, input: unknown, pageSize?: number | undefined, mayLag?: true];
 
 const pageSizeDefault = 20;

@@ -9,16 +9,18 @@ interface Entry {
   readonly asked: Asked;
   readonly sinks: Set<Sink<Snapshot>>;
   source?: Source;
-  /** The query's result in the latest shown frame. `shown` is this result with the optimistic updates applied. */
+  /**
+   * The latest result from the cluster that is being shown. `shown` is this result with the optimistic updates applied.
+   */
   base: Snapshot;
   shown: Snapshot;
   /** The encoded value of a ready `shown`, from before a subscriber could modify it. */
   text?: string | undefined;
-  /** Whether frames wait while its source is loading. */
+  /** Whether updates of all the other entries are held back while this entry's source is loading. */
   isAwaited?: boolean;
 }
 
-/** The results that have changed up to one round. */
+/** A set of changed results that are shown together, because they all reflect the state at `position`. */
 interface Frame {
   readonly results: Map<Entry, Snapshot>;
   readonly position: number;
@@ -44,11 +46,12 @@ type Open = (asked: Asked, changed: () => void, shown: unknown, mayLag: boolean)
 export const copyOf = <T>(value: T): T => decodeValue(encodeValue(value)) as T;
 
 /**
- * What a client's subscribers see. Results advance in frames, each of one position and one user, with the optimistic
- * updates on top.
+ * The live results that a client's subscribers see. They advance together in frames, each of which reflects one
+ * position and one user, with the optimistic updates applied on top.
  *
- * Rounds and outcomes arrive on different connections, so a round may include a mutation whose outcome is still
- * unknown. Its frame waits for that outcome. Otherwise the mutation would show twice.
+ * Live results and the outcomes of mutations arrive on different connections, so a frame may already include a mutation
+ * whose outcome is still unknown. The frame then waits for that outcome. If it did not, the mutation would show twice:
+ * in the result, and as its optimistic update.
  */
 export class ShownResults {
   readonly #entries = new Map<string | Asked, Entry>();
@@ -63,8 +66,8 @@ export class ShownResults {
   #updates: Update[] = [];
   #updateCount = 0;
   /**
-   * The position of the latest round. It stays infinite with an older node that has no rounds, so each optimistic
-   * update then ends as soon as its mutation does.
+   * The position up to which the node has updated all live queries. It stays infinite with an older node that does not
+   * report one, so each optimistic update then ends as soon as its mutation does.
    */
   #position = Infinity;
   /** Counts the changes of what is shown. */
@@ -83,8 +86,9 @@ export class ShownResults {
   }
 
   /**
-   * `preloaded` shows until the first frame. A query that is not shared starts at a read of its own, and keeps its last
-   * result between subscribers, unless the user changes.
+   * Creates a live query, which shows `preloaded` until its first result. With `isShared`, equal queries use one
+   * subscription. Without it, the query starts with its own read, and keeps its last result while it has no
+   * subscribers, unless the user changes.
    */
   live(asked: Asked, isShared: boolean, signal?: AbortSignal, preloaded: Snapshot = loading): LiveCall<unknown> {
     const key = isShared ? keyOf(asked) : asked;
@@ -94,7 +98,7 @@ export class ShownResults {
       const entry: Entry = this.#entries.get(key) ?? { asked, sinks: new Set(), base: preloaded, shown: preloaded };
       this.#entries.set(key, entry);
       if (entry.sinks.size === 0 && (!isShared || !entry.source || entry.base.error)) {
-        // After an error, the next subscriber tries again.
+        // Reset the result and start the query. This also makes a new subscriber retry a query that has failed.
         entry.base = preloaded;
         // Use a copy of `loading`. It is not identical to any later snapshot, so even a later `loading` counts as a
         // change and replaces a kept result.
@@ -107,7 +111,8 @@ export class ShownResults {
       stopped.addEventListener('abort', () => {
         leftAt = now();
         entry.sinks.delete(sink);
-        // React unsubscribes and subscribes again in one step, which must not restart the query.
+        // Stop the query only after a microtask. React unsubscribes and subscribes again in one step, which must not
+        // restart it.
         queueMicrotask(() => {
           if (entry.sinks.size > 0 || this.#entries.get(key) !== entry) return;
           this.#entries.delete(key);
@@ -141,8 +146,8 @@ export class ShownResults {
   }
 
   /**
-   * Starts every query again, with a new token. Their next results show together. With `forgets`, nothing shows until
-   * then.
+   * Starts every query again, with a new token. Their next results are shown together. With `forgets`, they all show
+   * `loading` until then.
    */
   restart(isOtherUser: boolean, forgets = isOtherUser): void {
     this.#waiters = (this.#frame?.waiters ?? []).concat(this.#waiters);
@@ -170,7 +175,7 @@ export class ShownResults {
     };
   }
 
-  /** Calls `done` once the rounds that have arrived so far are shown. */
+  /** Calls `done` once all results that have arrived so far are shown. */
   whenShown(done: () => void): void {
     this.#waiters.push(done);
     this.#schedule();
@@ -219,7 +224,8 @@ export class ShownResults {
     const results = new Map([...this.#changed].map((entry) => [entry, entry.source?.read() ?? loading]));
     for (const [entry, result] of results) if (result === loading && entry.isAwaited) return undefined;
     for (const [entry, result] of results) {
-      // A list keeps its rows while it replaces pages.
+      // Once a list is ready, later frames wait for it, so that it keeps its rows instead of showing `loading` while it
+      // replaces pages.
       entry.isAwaited = entry.asked[2] !== undefined && result.status === 'ready';
       if (!entry.source?.isIncomplete?.()) this.#changed.delete(entry);
     }
@@ -227,7 +233,10 @@ export class ShownResults {
     return { results, position: this.#position, updates, waiters: this.#waiters.splice(0) };
   }
 
-  /** Returns `reset` to their results, and applies `updates`. Every snapshot changes before any listener runs. */
+  /**
+   * Removes the optimistic updates from the entries in `reset`, applies `updates`, and notifies the subscribers. Every
+   * snapshot changes before any listener runs.
+   */
   #show(reset: Iterable<Entry>, updates: readonly Update[]): void {
     const next = new Map<Entry, Snapshot>();
     for (const entry of reset) {
@@ -258,7 +267,7 @@ export class ShownResults {
         let value = copyOf(snapshot.value);
         for (const [of, isOfList, change] of changes)
           if (of === name && isOfList === (pageSize !== undefined)) value = change(value as never, input as never);
-        // This copy throws for a value that no query could return.
+        // Copying also validates the optimistic value: it throws for one that no query could return.
         next.set(entry, { ...snapshot, value: copyOf(value) });
       } catch (error) {
         reportUncaught(error);

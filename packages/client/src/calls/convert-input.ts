@@ -100,7 +100,8 @@ function applyNulls(where: unknown, nulls: unknown): Where | undefined {
 }
 
 /**
- * Whether both null rules match the same rows because every condition is an equality or a lower bound that null fails.
+ * Whether the `where` matches the same rows under `nulls: 'sql'` and `nulls: 'lowest'`. It does if every condition is
+ * an equality, or `gt` or `gte` with a value other than null.
  */
 function ignoresNullRule(where: unknown): boolean {
   if (!isRecord(where)) return false;
@@ -139,7 +140,7 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
   const hasLevels = (input['with'] ?? input['having'] ?? input['computed'] ?? input['assign']) !== undefined;
   const row = (fields: unknown): unknown =>
     mapRecord(fields, (field, column) => (field === undefined && omitsUndefined ? omitted : value(field, column)));
-  // The deepest valid part is a write in a Schedule in a Transaction.
+  // Stop converting below the deepest valid nesting, which is a write in a Schedule in a Transaction.
   const nested = (part: unknown): unknown =>
     depth > (input['type'] === 'Schedule' ? 1 : 0) ? part : convertMembers(part, conversion, depth + 1);
   return mapRecord(isSql && hasLevels ? { ...input, nulls: 'sql' } : input, (member, name) => {
@@ -169,7 +170,8 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
         return mapExpressions(member, conditions);
       case 'groupBy':
         return mapList(member, (group) => withOffsets(group, zones));
-      // A check always follows SQL's null rules, and must not be rewritten.
+      // Convert the values in a check constraint, but do not rewrite it for SQL's null rules, which the cluster always
+      // applies to checks.
       case 'checks':
       case 'addChecks':
         return mapRecord(member, (check) => visitWhere(check, conditions));
@@ -202,7 +204,8 @@ export function convertInput<T>(input: T, conversion: Conversion): T {
     return plainColumns && isPlainWrite(input, plainColumns) ? input : convertMembers(input, conversion, 0);
   } catch (error) {
     if (error instanceof KimberliteError) throw error;
-    // Only a getter or a proxy throws anything else, and validation reports it.
+    // Any other error comes from a getter or a proxy in the input. Return the input unchanged, so that validation
+    // reports it.
     return input;
   }
 }

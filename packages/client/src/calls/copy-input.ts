@@ -37,7 +37,7 @@ export function copyInput<T>(input: T): T {
   try {
     return copyAt(input, 0) as T;
   } catch {
-    // The input is invalid, and validation words the error.
+    // Input that cannot be copied is invalid. Return it unchanged, so that validation reports why.
     return input;
   }
 }

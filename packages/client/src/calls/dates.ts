@@ -11,8 +11,8 @@ class Adopter {
 }
 
 /**
- * The microseconds that did not fit into a Date. They let a row that was read be addressed by its key again. Private
- * fields are as invisible as the entry of a WeakMap, and cost the garbage collector far less.
+ * Attaches to a Date the microseconds that it cannot hold, so that a timestamp key that was read still finds its row.
+ * It uses private fields, which are as invisible as an entry in a WeakMap, and cost the garbage collector far less.
  */
 class Remainder extends Adopter {
   readonly #timeMs = (this as unknown as Date).getTime();
@@ -58,8 +58,9 @@ export function toMicros(date: Date, field: string, restUs = restUsOf(date)): nu
 }
 
 /**
- * Returns ISO 8601 text, for a column of unknown type: an int or float column rejects text, but would accept
- * microseconds. The cluster reads only four-digit years, so other years become microseconds.
+ * Converts a Date for a column of unknown type. It returns ISO 8601 text, so that an int or float column rejects the
+ * value instead of storing it as microseconds. The cluster parses only four-digit years, so a Date in any other year
+ * does become microseconds.
  */
 export function toIsoTime(date: Date, field: string): string | number | bigint {
   const timeUs = toMicros(date, field);

@@ -8,7 +8,8 @@ import { internals } from './internals.ts';
 import { answerOf, levelOf, withBigints } from './read-results.ts';
 import { type RowMapping, withExpected } from './row-mapping.ts';
 
-// `Table.get`. Its shaped form needs the driver, which is not part of a database's public interface.
+// Implements `Table.get`. Sending it in the compact encoding needs the driver, which is not part of a database's public
+// interface.
 
 function onlyRow(rows: readonly Row[], table: string): Row | null {
   if (rows.length < 2) return rows[0] ?? null;
@@ -28,7 +29,7 @@ export function readByKey(
 ): Promise<Row | null> {
   // Not an async function, which would add a suspended frame to every pending read.
   try {
-    // An empty key would match any row: the wrong one, if the table has only one.
+    // Refuse an empty key. It would match every row, and so silently return the row of a table that has only one.
     if (typeof key !== 'object' || key === null || Object.keys(key).length === 0) {
       throw new KimberliteError(invalidOption('key: must name the columns of the primary key, such as { id: 1 }'));
     }

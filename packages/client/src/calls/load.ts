@@ -29,7 +29,7 @@ const batchRowsMax = 1_000;
 const batchBytesMax = requestBodyBytesMax / 2;
 /** The most that a value takes in a request, apart from its text or its members. */
 const valueBytes = 9;
-/** Deeper values are invalid, and may contain themselves. */
+/** `sizeOf` stops at this depth. A value that is nested deeper is invalid, and may contain itself. */
 const depthMax = 34;
 
 /** An upper bound on the bytes that a value takes in a request. Counting stops once it exceeds a batch. */

@@ -2,9 +2,9 @@ import type { KimberliteError } from '../session/failure.ts';
 import type { ReadOptions } from './call-types.ts';
 import type { Executor } from './executor.ts';
 
-// A definition may promise more than its table: a value for a nullable column, or a uuid for a text. Release 0.3.0
-// returned such values as they are. They are an error only in a table that has been altered, where they show that the
-// definition is outdated.
+// A loose value is one that the stored table allows but the application's definition does not: a null in a column that
+// is defined as required, or other text in one that is defined as a uuid. Release 0.3.0 returned such values as they
+// are. They are an error only in a table that has been altered, where they show that the definition is outdated.
 
 /** A kind of value that a column's definition does not allow, although the application may expect it. */
 export interface LooseValue {
@@ -25,8 +25,8 @@ export const refuseLoose: OnLoose = ({ error }) => {
 };
 
 /**
- * Decides on the loose values that one client reads. It remembers those that it has accepted, so each column costs one
- * query.
+ * Decides whether a client may return values that its definitions do not allow. It remembers the kinds that it has
+ * accepted, so each column costs one query.
  */
 export class LooseValues {
   private readonly accepted = new Set<string>();

@@ -5,7 +5,10 @@ import type { TypedAnswer } from '@kimberlite/wire/client';
 /** Encodes a call of one name. Everything but the input has been encoded beforehand. */
 export type CallEncoder = (input: string) => Uint8Array;
 
-/** Names whose encoders a client keeps. The bound matters only if names come from untrusted input. */
+/**
+ * The most function or command names for which a client caches an encoder. The bound matters only if names come from
+ * untrusted input.
+ */
 const encodersMax = 256;
 
 /** Returns `create` with a cache. `create` throws for an invalid name. */

@@ -10,7 +10,10 @@ import type { CallResult, Level } from '../session/session-types.ts';
 
 const linearizable: Level = { type: 'linearizable' };
 
-/** Throws for an invalid value. A node would close the connection on it, which would delay all calls. */
+/**
+ * Converts the `consistency` option, and throws if it is invalid. If an invalid one were sent, the node would close the
+ * connection, which would delay all calls.
+ */
 export function levelOf(consistency: unknown = 'linearizable'): Level {
   if (consistency === 'linearizable') return linearizable;
   if (consistency === 'local') return { type: consistency };

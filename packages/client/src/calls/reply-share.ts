@@ -16,7 +16,10 @@ const keysPerRequest = 10_000;
 /** The commands of a transaction. The list may be absent, because a transaction with a `result` needs none. */
 const partsOf = ({ commands = [] }: Extract<CommandInput, { readonly type: 'Transaction' }>) => commands;
 
-/** The fraction of a request's returned rows to reserve for a valid command. From 1, it is sent alone. */
+/**
+ * The fraction of a request's limit on returned rows to reserve for a valid command. A command with a share of 1 or
+ * more is sent alone.
+ */
 export function replyShare(command: CommandInput): number {
   if (command.type === 'Transaction') {
     return partsOf(command).reduce((share, part) => share + replyShare(part as CommandInput), 0);

@@ -1,8 +1,9 @@
 import type { CommandInput, HoldWork } from '@kimberlite/language';
 
 /**
- * The tenant that a valid command follows to another cluster, or 0. An operator's commands stay at the cluster that was
- * named: deleting what looks like an old copy must not delete the tenant.
+ * The tenant by which a valid command is routed if that tenant has moved to another cluster. It is 0 for operators'
+ * commands, which stay at the cluster that the client connected to: deleting what looks like an old copy must not
+ * delete the moved tenant.
  */
 export function routedTenant(command: CommandInput | HoldWork): number {
   switch (command.type) {

@@ -31,14 +31,17 @@ export type ConvertChange = (change: WatchedChange) => Pick<WatchedChange, 'befo
 /** The types of the columns in an answer or a change. A decimal or a uuid may be given as text. */
 export type StoredTypes = WatchedChange['types'];
 
-/** The `types` of a call, while they are collected. */
+/** The column types that a call expects, by table and column. It is the mutable form of the call's `types`. */
 export type Expected = Record<string, Record<string, number>>;
 
 /** Translates between the values of a typed table and those that the cluster stores. */
 export interface RowMapping {
   /** Converts a command, a precondition, a query or a watch filter. Throws for a value that it must not send. */
   input<T extends object>(input: T): T;
-  /** The `types` of a query, or of reading a whole row. Undefined if the cluster cannot check them. */
+  /**
+   * The column types that a query expects or, without `query`, that reading a whole row expects. Undefined if the
+   * cluster is too old to check them.
+   */
   queryTypes(query?: object): Expected | undefined;
   /**
    * The column types that a write, a precondition or a watch filter expects. They are added to `into`, if it is given.

@@ -22,8 +22,8 @@ const { hasOwnProperty } = Object.prototype;
 const noOptions: Members = {};
 
 /**
- * Adds the named options to a command of the SDK's own, and returns the other options. An option never replaces an
- * argument.
+ * Copies the options listed in `names` into `command`, and returns the other options. A member that the command already
+ * has is never overwritten.
  */
 export function moveOptions(command: object, options: object | undefined, names: readonly string[]): Members {
   if (options === undefined || options === null) return noOptions;

@@ -33,6 +33,7 @@ export function mayOverlap(write: object, where: Where, isByKey: boolean): boole
   // Assume an overlap if the affected rows are unknown. That includes an upsert unless the read is by key, because only
   // the key of the replaced row is known.
   if (type === 'UpdateWhere' || type === 'DeleteWhere' || (type === 'Upsert' && !isByKey)) return true;
-  // A key that the cluster has yet to generate cannot be the one that is read.
+  // In a read by key, an inserted row that omits a key column does not overlap: the cluster has yet to generate its
+  // key, so it cannot be the key that is read.
   return !(Array.isArray(rows) ? rows : [row]).every((each) => isExcluded(where, each, isByKey));
 }

@@ -7,14 +7,17 @@ import { dayMs, secondMs, TimeZone } from './time-zone.ts';
 // A query carries the offsets of its time zones, so that replicas agree on its result whatever zone rules they have.
 
 const minuteMs = 60_000;
-/** The starts of 1900 and 2100. Other times take the offset of the nearer one. */
+/**
+ * Offsets are computed from the start of 1900 to the start of 2100. A time outside that range uses the offset at the
+ * nearer end.
+ */
 const [fromMs, untilMs] = [-2_208_988_800_000, 4_102_444_800_000];
 /**
  * The interval at which a zone's offset is sampled. Every offset in the IANA database lasts at least this long, so none
  * is missed.
  */
 const stepMs = 6 * dayMs;
-/** Zones in one call. The first use of each blocks the process for some tens of milliseconds. */
+/** The most time zones in one call, because the first use of each blocks the process for some tens of milliseconds. */
 export const zonesMax = 4;
 
 /** The time zones that have been used, by name in lower case. The IANA database bounds their number. */
@@ -24,7 +27,8 @@ const refusal = (problem: string): KimberliteError => new KimberliteError(invali
 
 function zoneNamed(name: string): TimeZone {
   try {
-    // Abbreviations are ambiguous: Intl takes BST for Bangladesh.
+    // Refuse three-letter abbreviations other than UTC and GMT, because they are ambiguous: Intl takes BST for
+    // Bangladesh.
     if (/^(utc|gmt)$|^[a-z][\w/+-]{3,63}$/i.test(name)) return new TimeZone(name);
   } catch {
     // Reported below.

@@ -35,13 +35,17 @@ export class AbortWatch {
     return link;
   }
 
-  /** Call it once for each link. */
+  /**
+   * Removes a call from its signal's list, and the signal's listener with the last call. Call it only once for each
+   * link.
+   */
   forget(link: AbortLink): void {
     const { watched, previous, next } = link;
     if (previous !== null) previous.next = next;
     if (next === null) watched.newest = previous;
     else next.previous = previous;
-    // A dead link in the old generation would keep its neighbours alive until the next full collection.
+    // Clear the pointers. A dead link in V8's old generation would otherwise keep its neighbours alive until the next
+    // full collection.
     link.previous = null;
     link.next = null;
     if (watched.newest !== null) return;

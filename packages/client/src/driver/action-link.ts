@@ -21,7 +21,7 @@ export interface ActionRequest {
 
 /** The interval at which an unused connection is closed. */
 const checkMs = 3000;
-/** Checks without a frame after which the node counts as lost. */
+/** The node counts as lost after this many intervals of `checkMs` without a frame from it. */
 const silentChecksMax = 10;
 
 /** One connection for actions, with one token. */

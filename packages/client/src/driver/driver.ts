@@ -115,12 +115,18 @@ export class Driver {
     tokens.subscribe(() => this.#input({ type: 'flush' }));
   }
 
-  /** Vue's `reactive` leaves a tagged object alone. Its proxy would make the `#` members unreachable. */
+  /**
+   * A custom tag keeps Vue's `reactive` from wrapping this object in a proxy, through which the `#` members would be
+   * unreachable.
+   */
   get [Symbol.toStringTag](): string {
     return 'Driver';
   }
 
-  /** The session with a tenant's cluster, or with the first one. */
+  /**
+   * Describes the session with the tenant's cluster or, without a tenant, with the cluster that the client first
+   * connected to.
+   */
   look(tenantId?: number): SessionView {
     return this.router.sessionOf(tenantId).look();
   }
@@ -190,8 +196,8 @@ export class Driver {
   }
 
   /**
-   * With a `tenantId`, the result waits until the client's live queries of that tenant include the write. The command
-   * goes to the cluster of `routedId`.
+   * Sends a command to the cluster that serves the tenant `routedId`. With a `tenantId`, the result waits until the
+   * client's live queries of that tenant include the write.
    */
   command(
     packed: Uint8Array,
@@ -305,7 +311,10 @@ export class Driver {
     return read;
   }
 
-  /** A weak read for the SDK's own purposes, which stays on the connection of the other calls. */
+  /**
+   * Sends a non-linearizable read for the SDK's own use. It goes over the same connection as the other calls, instead
+   * of being routed to another replica.
+   */
   pinnedQuery(
     packed: Uint8Array,
     level: Level,
@@ -351,7 +360,7 @@ export class Driver {
       const nowMs = performance.now();
       const untilMs = nowMs + (input.timeoutMs ?? this.callTimeoutMs);
       this.#waiters.add(input.call, new Waiter(settle, abortLink, tenantId, untilMs));
-      // The flush sets the ticker, once for all calls.
+      // Do not reschedule the timer here. The flush does that, once for all calls of this iteration.
       for (const output of this.router.step(input, nowMs)) this.#execute(output);
       this.#scheduleFlush();
     });

@@ -66,7 +66,7 @@ const pageAdvice = (origin: string | null): string =>
 
 /** Throws a `TypeError` that starts with the name of the `caller`. */
 export function checkConnectionOptions(caller: string, options: TenantClientOptions): void {
-  // Plain JavaScript may pass no options, or a list.
+  // The cast allows for plain JavaScript callers that pass no options, or the list of endpoints itself.
   checkEndpoints(caller, (options as Partial<ConnectionOptions> | undefined)?.endpoints);
   const { timeoutMs, connectTimeoutMs, signal, followMoves = true } = options;
   if (typeof followMoves !== 'boolean') throw new TypeError(`${caller}: followMoves must be true or false.`);
@@ -92,7 +92,7 @@ export async function openDriver<D extends Driver>(
     new KimberliteError(failure('Aborted', 'not-applied', 'The signal was aborted while connecting.'));
   const isAborted = (): boolean => signal?.aborted === true;
   const access = await openAccess(caller, endpoints, options);
-  // The signal may have fired during that await, and it does not fire again.
+  // Check the signal now. If it fired during `openAccess`, a listener that is added later would never run.
   if (isAborted()) throw abortedFailure();
   const driver = create(options.followMoves === false ? access : { ...access, movedPlatform: access.platform }, timing);
   if (!waits) return driver;

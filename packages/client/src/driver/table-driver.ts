@@ -33,12 +33,15 @@ export class TableDriver extends Driver {
     return this.acceptsTypes ? features['all-shapes'] : features['shaped-calls'];
   }
 
-  /** Null if the read must be sent as a query. */
+  /** Encodes a read by primary key in the compact form. Null if it must be sent as an ordinary query instead. */
   encodeGet(tenantId: number, table: string, key: object, select?: readonly string[]): Uint8Array | null {
     return this.#forms.acceptsShapes() && this.acceptsTypes ? encodeShapedGet(tenantId, table, key, select) : null;
   }
 
-  /** Null if the query needs `validateQuery` first, or MessagePack. */
+  /**
+   * Encodes a query in the compact, shaped form. Null if it must go through `validateQuery` first, or be sent as
+   * MessagePack.
+   */
   encodeShortQuery(query: unknown): Uint8Array | null {
     return this.#forms.acceptsShapes() ? encodeShapedQuery(query, this.shapesVersion) : null;
   }
@@ -49,6 +52,9 @@ export class TableDriver extends Driver {
   }
 }
 
-/** The id comes first in the literal, because adding a member after a spread is slow on Node 20. */
+/**
+ * Copies a command with this idempotency key. The key is listed before the spread, because adding a member after one is
+ * slow on Node 20, and assigned again in case the spread has overwritten it.
+ */
 export const withId = (command: object, idempotencyId: string): object =>
   Object.assign({ idempotencyId, ...command }, { idempotencyId });

@@ -18,15 +18,18 @@ export type FunctionOptions = ReadOptions & MutationOptions;
 export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
 
 const optionNames = ['idempotencyKey', 'retryRejected', 'consistency', 'timeoutMs', 'signal', 'token'];
-/** TanStack Query passes these to a `mutationFn`, where a call takes its options. */
+/**
+ * Options that are accepted and ignored. TanStack Query passes them in the second argument of a `mutationFn`, which is
+ * where a function takes its options.
+ */
 const ignoredNames = ['client', 'meta', 'mutationKey'];
-/** Tenants whose calls a client keeps. A cluster has at most this many. */
+/** The most tenants for which a client caches a `FunctionCalls`. A cluster has at most this many. */
 const tenantsMax = 10_000;
 
 const invalid = (message: string, code: CallFailure['code'] = 'InvalidCommand'): KimberliteError =>
   new KimberliteError({ ...invalidOption(message), code });
 
-// A short local version, so that a browser bundle need not include the general one.
+// Whether the text has no lone surrogates. This short version keeps the general one out of browser bundles.
 const isWellFormed = (text: string): boolean => !/\p{Cs}/u.test(text);
 
 /** Rejects unknown options. If a mistake such as `idempotencyId` were ignored, a retry could commit twice. */
@@ -42,7 +45,9 @@ function checkOptions(options: FunctionOptions): void {
     throw invalid(`idempotencyKey: must be well-formed text of 1 to ${idempotencyIdBytesMax} bytes`);
 }
 
-/** Undefined for the client's own token, and empty for a visitor. */
+/**
+ * The token that one call is made with: undefined to use the client's own, or empty to call as an anonymous visitor.
+ */
 function tokenOf(options: FunctionOptions): string | undefined {
   if (!('token' in options)) return undefined;
   const token = options.token ?? '';
@@ -72,8 +77,8 @@ export class FunctionCalls {
   }
 
   /**
-   * Throws at once for an invalid argument. It is not an async function, which would add a suspended frame to every
-   * pending call.
+   * Calls a function by name. Throws at once for an invalid argument. It is not an async function, which would add a
+   * suspended frame to every pending call.
    */
   call<T>(name: string, input: string, given: FunctionOptions = {}, finish: Finish<T>): Promise<T> {
     checkOptions(given);
@@ -180,7 +185,10 @@ export class FunctionCalls {
 
 const callsByClient = new WeakMap<Driver, Map<number, FunctionCalls>>();
 
-/** Handles of one client and tenant share what they know of the module. */
+/**
+ * Returns the cached `FunctionCalls` of a client and tenant, so that all their handles share what has been learned
+ * about the functions' kinds.
+ */
 export function functionCalls(driver: Driver, tenantId: number): FunctionCalls {
   let byTenant = callsByClient.get(driver);
   if (byTenant === undefined) callsByClient.set(driver, (byTenant = new Map()));

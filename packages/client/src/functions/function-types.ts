@@ -4,8 +4,8 @@ import type { CallerOptions } from './caller-options.ts';
 import type { LiveCall } from './live-call.ts';
 import type { MutationOptions } from './mutation-options.ts';
 
-// The types of a client follow from the `kind`, `role` and `types` of each definition, so the SDK does not import their
-// package.
+// A client's types are derived from the `kind`, `role` and `types` members of each function's definition, so the SDK
+// need not import the package that defines functions.
 
 /** What a client's types need of a function's definition. */
 export interface FunctionTypes {

@@ -46,7 +46,10 @@ function plain(value: unknown): JsonValue {
   );
 }
 
-/** A tagged value that holds no others. Nothing inside a string matches, because its quotes are escaped. */
+/**
+ * Matches an encoded value such as `{"$":"bigint","v":"1"}` that contains no other object. It cannot match inside a
+ * JSON string, where quotes are escaped.
+ */
 const taggedLeaf = /\{"\$":"(?:date|bigint|bytes|number|undefined)","v":[^{}]*\}/g;
 
 const converted = (text: string): string => JSON.stringify(plain(decodeValue(text)));
@@ -71,7 +74,10 @@ export function successText(ended: CallResult): string {
   return `{"ok":true,"result":${result},"position":${outcome?.position},"timestamp":${outcome?.timestamp}${replay}}`;
 }
 
-/** Rethrows anything but a `KimberliteError`. The fields of a table's error may still hold bigints and bytes. */
+/**
+ * Converts a `KimberliteError` to a report, and rethrows any other error. The report's fields are not always JSON yet:
+ * a table's error may hold bigints and bytes.
+ */
 export function failedReport(error: unknown): Extract<JsonCallReport, { readonly ok: false }> {
   if (!(error instanceof KimberliteError)) throw error;
   const { code, message, outcome, retryable, details, position } = error;

@@ -100,7 +100,8 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
     resultOf: (answer, position) => ({ json: String(answerText(answer)), position }),
     errorOf,
   };
-  // A node without rounds sends each result as a change.
+  // The fallback for an older node that cannot update live queries together in rounds. It opens a watch, on which the
+  // node sends each result as a change.
   const asWatch: Follow<EncodedResult> = async (sink, signal) => {
     const { answer } = answerOf(await driver.startQuery(startBody, tenantId));
     if (signal.aborted) return;

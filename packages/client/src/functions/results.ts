@@ -4,7 +4,7 @@ import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
 import { decodeValue, encodeValue } from './values.ts';
 
-// Converts between the values of calls to functions and the text that travels.
+// Converts functions' inputs and results to and from the text that is sent over the network.
 
 export function encodeInput(input: unknown): string {
   try {

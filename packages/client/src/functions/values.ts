@@ -4,12 +4,12 @@ import { preciseDate, restUsOf } from '../calls/dates.ts';
 
 // The inputs and results of functions travel as JSON text. A value that JSON lacks is written as
 // `{ "$": kind, "v": content }`, and so is an object that has a member named `$`. The empty text stands for
-// `undefined`. Timers store this text, so it is a format. A Date's microseconds are a third member, `us`, which the
-// SDKs and nodes of 0.3.0 ignore.
+// `undefined`. Timers store this text, so later releases must be able to read it. A Date's microseconds are a third
+// member, `us`, which the SDKs and nodes of 0.3.0 ignore.
 
 /** The deepest nesting that is encoded. It also catches a value that contains itself. */
 const depthMax = 64;
-/** Bytes that become text in one call: its arguments are on the stack. */
+/** The most bytes that are passed to one call of `String.fromCharCode`, because its arguments must fit on the stack. */
 const chunkBytes = 4_096;
 
 const tagged = (kind: string, content: unknown): object => ({ $: kind, v: content });
@@ -25,7 +25,8 @@ export const bytesOfBase64 = (text: string): Uint8Array => Uint8Array.from(atob(
 
 function tagObject(value: object, depth: number): unknown {
   if (depth > depthMax) throw new TypeError(`it is nested more than ${depthMax} levels deep, or contains itself`);
-  // Spreading turns holes into `undefined`. A node traps `Array.from`, which makes it slow.
+  // Spread the array, so that holes become `undefined`. `Array.from` would do that too, but is slow on a node, whose
+  // sandbox intercepts it.
   if (Array.isArray(value)) return [...value].map((item) => tag(item, depth));
   if (isRecord(value)) {
     if (Object.hasOwn(value, '$'))
@@ -72,11 +73,17 @@ export const encodeValue = (value: unknown): string => (value === undefined ? ''
 /** The text of a value that lies within `depth` lists and objects. */
 export const encodeMember = (value: unknown, depth: number): string => JSON.stringify(tag(value, depth));
 
-/** The text that release 0.3.0 gave the same value. Nothing inside a string matches, because its quotes are escaped. */
+/**
+ * Removes the microseconds from the Dates in encoded text, which gives the text that release 0.3.0 produced. The
+ * pattern cannot match inside a JSON string, where quotes are escaped.
+ */
 export const withoutMicroseconds = (text: string): string =>
   text.replaceAll(/(\{"\$":"date","v":-?\d+),"us":\d+\}/g, '$1}');
 
-/** A bigint takes quadratic time to parse. This many digits take well under a millisecond. */
+/**
+ * The most digits accepted in a bigint, because parsing one takes quadratic time. This many take well under a
+ * millisecond.
+ */
 const bigintDigitsMax = 4_096;
 
 function revive(_name: string, value: unknown): unknown {
@@ -97,7 +104,10 @@ function revive(_name: string, value: unknown): unknown {
   throw new SyntaxError('a tagged value is malformed');
 }
 
-/** Searching for one rare character is much faster than for a pattern that starts with a quote. */
+/**
+ * Whether encoded text may contain tagged values. It looks for `$` alone first, because that is much faster than
+ * searching for a pattern that starts with a quote.
+ */
 export const hasTags = (text: string): boolean => text.includes('$') && text.includes('"$":');
 
 /** The inverse of `encodeValue`. Throws if the text is malformed. */
@@ -122,8 +132,8 @@ function reviveAll(value: unknown): unknown {
 }
 
 /**
- * `decodeValue` for nodes. A reviver makes `JSON.parse` several times slower, but takes less code, which suits
- * browsers.
+ * A faster `decodeValue` for nodes, which revives tagged values after parsing. `decodeValue` passes a reviver to
+ * `JSON.parse`, which is several times slower but adds less code to a browser bundle.
  */
 export function decodeByWalk(text: string): unknown {
   if (text === '') return undefined;

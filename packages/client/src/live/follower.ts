@@ -15,9 +15,15 @@ import { fingerprint } from './stable-rows.ts';
  * and is not retried.
  */
 const readTimeoutMs = 90_000;
-/** Time after a read in which the watch must catch up with it. Otherwise a new watch skips the backlog. */
+/**
+ * If a watch is still behind the latest read this long after that read, it is replaced by a new watch, which skips the
+ * backlog.
+ */
 const catchUpMs = 1_000;
-/** The shortest time between two schema checks, which an older node asks for with every batch. */
+/**
+ * The shortest time between two schema checks. An older node signals a possible schema change with every batch, which
+ * would otherwise cause a check each time.
+ */
 const schemaCheckMs = 5_000;
 /** The interval between reads of a projection whose table the token may not watch. */
 const pollMs = 1_000;
@@ -33,8 +39,8 @@ interface Schema {
 }
 
 /**
- * Follows a query on a node without rounds. It publishes the result after each change that may affect it, until
- * `signal` aborts. Rejects on a permanent error.
+ * Follows a query from the client, for an older node that cannot run live queries itself. It publishes the result after
+ * each change that may affect it, until `signal` aborts. Rejects on a permanent error.
  *
  * Every result comes from a query, and the watch only signals when to repeat it. A result is therefore always a
  * committed state, and the client needs no copy of the kernel's rules for conditions, order and aggregates.
@@ -84,7 +90,8 @@ class Attempt<R, Query extends LiveQueryInput> {
   /** Resolves when a new attempt is needed. */
   async run(): Promise<void> {
     const described = this.describe([]);
-    // If both fail, report the error of the caller's own query.
+    // Mark a failure of the schema read as handled for now. If the caller's own query fails too, its error is the one
+    // to report.
     described.catch(() => {});
     await this.read();
     const { related } = this;
@@ -104,7 +111,10 @@ class Attempt<R, Query extends LiveQueryInput> {
     }
   }
 
-  /** Without `atLeast` the read is linearizable, so it is also no older than any result of an earlier attempt. */
+  /**
+   * Runs the query and publishes its result. Without `atLeast`, the read is linearizable, so it is no older than any
+   * result of an earlier attempt.
+   */
   private async read(atLeast?: number): Promise<void> {
     const { signal, query } = this;
     const startedMs = performance.now();
@@ -175,7 +185,7 @@ class Attempt<R, Query extends LiveQueryInput> {
   private async describe(related: readonly string[]): Promise<Schema> {
     const { database, tenantId, name } = this.source;
     const options = { signal: this.signal };
-    // A cluster without relations has no `references`.
+    // Select `references` only if the query follows relations, because an older cluster's `$tables` lacks that column.
     const select = related.length === 0 ? ['created', 'columns'] : ['created', 'columns', 'references'];
     const [projections, ...tables] = await Promise.all([
       database.query(

@@ -46,13 +46,16 @@ export interface LiveStoreOptions<Result, Snapshot> {
   /** The snapshot that shows a result. It must be `last` if the result is equal. */
   readonly ready: (result: Result, last: Snapshot) => Snapshot;
   readonly failed: (error: KimberliteError, last: Snapshot) => Snapshot;
-  /** The snapshot while there are no subscribers, if it is not the last one. */
+  /** Chooses the snapshot to return while there are no subscribers. By default it is the last one. */
   readonly idle?: (last: Snapshot) => Snapshot;
 }
 
 interface Subscriber {
   readonly notify: () => void;
-  /** Also notified of a read that leaves the snapshot unchanged, which may be the first result of an iterator. */
+  /**
+   * Whether the subscriber is an iterator. An iterator is also notified of a result that leaves the snapshot unchanged,
+   * because that may be its first.
+   */
   readonly isIterator: boolean;
 }
 

@@ -46,7 +46,10 @@ export interface LiveQueryInput {
   readonly limit?: number | undefined;
 }
 
-/** A query or a query function that a node runs in rounds. */
+/**
+ * A table query or a query function that a node keeps current. The node updates all of a client's live queries of one
+ * tenant together, in a round.
+ */
 export interface RoundSource<Result> {
   readonly driver: Driver;
   readonly tenantId: number;

@@ -7,9 +7,9 @@ import type { RoundSource } from './live-types.ts';
 import { restarting } from './restarting.ts';
 
 /**
- * Follows a query in the rounds of its tenant's live queries, or with `older` while the node has none. A replica starts
- * a round only once it has reached the position of a linearizable read and of every earlier round, so results never go
- * back in time.
+ * Lets a node run a live query. It updates all of the client's live queries of a tenant together, in rounds. If the
+ * node does not support that, `older` follows the query instead. A replica starts a round only once it has reached the
+ * position of a linearizable read and of every earlier round, so results never go back in time.
  */
 export function inRounds<Result>(
   source: () => RoundSource<Result>,
@@ -37,7 +37,7 @@ function join<Result>(
     const listener: LiveListener = {
       show: showIn(sink, source),
       unsupported: fallBack,
-      // `Overloaded` means that the client has reached its limit of watches.
+      // Use the fallback after `Overloaded`, which means that the client has reached its limit of watches.
       failed: (why) => (why.code === 'Overloaded' ? fallBack() : reject(new KimberliteError(why))),
     };
     const watch = watches.addLive(tenantId, body, listener, mayLag);

@@ -3,9 +3,9 @@
  * without a value after each change, as React's `useSyncExternalStore` expects. With two, as Svelte 5 calls a store, it
  * passes the snapshot to `run` at once, and after each change.
  */
-// Release 0.4.0 had only the first form. As an intersection, the type lets a derived store borrow the `subscribe` of
-// another. `Parameters` and `bind` see only the last form, so its `invalidate` is optional, and accepts whatever a
-// wrapper passes on.
+// The type is an intersection, so that a store that is derived from another can still reuse its `subscribe`, as in
+// release 0.4.0, which had only the first form. `Parameters` and `bind` see only the last form, so its `invalidate` is
+// optional and accepts whatever a wrapper passes on.
 export type Subscribe<Snapshot> = ((listener: () => void) => () => void) &
   ((run: (...snapshot: Snapshot[]) => void, invalidate?: ReturnType<JSON['parse']>) => () => void);
 

@@ -1,7 +1,10 @@
 import type { Follow, Sink } from './live-store.ts';
 import { restarting } from './restarting.ts';
 
-/** Thrown for a result that cannot be shown or refused until the cluster has answered a question. */
+/**
+ * Thrown for a live result with a value that the table's definition does not allow. Whether that is an error depends on
+ * whether the table was altered; `decided` resolves once the cluster has said so.
+ */
 export class Undecided extends Error {
   readonly decided: Promise<unknown>;
 

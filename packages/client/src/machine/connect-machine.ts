@@ -15,7 +15,10 @@ export interface ConnectMachineOptions<M extends AnyMachine> extends ConnectionO
   readonly machine: M['name'];
 }
 
-/** What the cluster runs, as an error names it. The table kernel rejects the query as invalid. */
+/**
+ * Asks what the cluster runs, and returns `tables` or `machine "name"` for use in an error. A cluster with tables is
+ * recognised by its rejecting the query as invalid.
+ */
 async function whatRuns(driver: Driver, signal: AbortSignal | undefined): Promise<string> {
   const result = await driver.pinnedQuery(describeQuery(), { type: 'local' }, { signal });
   if (result.type === 'failure' && result.failure.code === 'InvalidCommand') {

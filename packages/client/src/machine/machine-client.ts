@@ -133,7 +133,10 @@ export class MachineClient<M extends AnyMachine> {
     return { value: parse(answerText(answer)), position: answer.position, timestamp: answer.timestamp };
   }
 
-  /** Later commands wait for the query, so that the subscription sees their messages. */
+  /**
+   * Finds a subscription's start position with a query. Unless `from` is given, later commands wait for that query, so
+   * that the subscription sees their messages.
+   */
   private async begin(type: string, name: string, { from, signal }: WatchOptions): Promise<WatchStart> {
     checkName('topic', name);
     if (from !== undefined && !isNatural(from)) {

@@ -76,7 +76,8 @@ export type QueryInput<M extends AnyMachine, Name extends QueryName<M>> = Or<
   Parameters<Queries<M>[Name]>[1],
   undefined
 >;
-// `ReturnType` gives `any` for a function with a parameter of type `never`, such as an unused input.
+// This does not use `ReturnType`, which gives `any` for a function with a parameter of type `never`, such as an unused
+// input.
 /** The value that a query returns. */
 export type QueryValue<M extends AnyMachine, Name extends QueryName<M>> = Queries<M>[Name] extends (
   ...args: never

@@ -57,7 +57,10 @@ function useStore<T>(
   return useSyncExternalStore(store?.subscribe ?? neverChanges, store?.getSnapshot ?? getFirst, getFirst);
 }
 
-/** Returns the function that stops it. React Native has no page, and so no such event. */
+/**
+ * Makes the browser ask before leaving the page while calls are pending, and returns a function that undoes this. It
+ * does nothing in React Native, which has no `beforeunload` event.
+ */
 function confirmWhilePending({ connection }: FunctionsClient): () => void {
   const page = globalThis as Partial<EventTarget>;
   const confirm = (event: Event): void => {
@@ -128,7 +131,8 @@ export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
     );
   }
 
-  // `mutate` sends any kind of call, and keeps it while offline.
+  // An action can use the hook for mutations, because `mutate` sends any kind of call, and keeps it waiting while
+  // offline.
   const useAction = (name: string) => useMutation(name);
   const useConnection = () =>
     useStore(

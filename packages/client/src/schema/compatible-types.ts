@@ -4,11 +4,13 @@ import { columnRules, columnTypes, typeSet } from '@kimberlite/language/values';
 // For each type of a definition, the types that the table's column may have without changing the meaning of a call. A
 // set may include a type that rejects the call's value, because that error names the column too.
 
-/** The sets for each use of a column. */
+/**
+ * For each way in which a call can use a column, the bit set of stored types that are compatible with its defined type.
+ */
 export interface Compatible {
   /** For a column whose values are returned. `read-values.ts` checks each value. */
   readonly read: number;
-  /** A value is stored in it or tested for equality. See {@link typesForValue}. */
+  /** For a column in which a value is stored, or that is tested for equality. See {@link typesForValue}. */
   readonly value: number;
   /** For a column that is sorted, grouped, searched or compared with a bound. */
   readonly order: number;
@@ -62,7 +64,10 @@ export const compatibleTypes: ReadonlyMap<string | undefined, Compatible> = new 
   } satisfies Record<ColumnType, Compatible>),
 );
 
-/** Whether a definition with these sets reads this type as microseconds, if the table has never been altered. */
+/**
+ * Whether a column of the `stored` type is read as microseconds under a definition whose compatible types are
+ * `defined`. That applies only while the table has never been altered.
+ */
 export const readsAsMicroseconds = (defined: Compatible | undefined, stored: ColumnType): boolean =>
   ((defined?.read ?? 0) & asMicroseconds) !== 0 && ['timestamp', 'int', 'float'].includes(stored);
 
@@ -72,7 +77,10 @@ const nineCode = 0x39;
 const isRespelledBy = (type: ColumnType, value: string): boolean =>
   (columnRules[type].toCell(value) ?? value) !== value;
 
-/** Leaves out the types that would spell this value differently than the defined type, as `decimal` does with "007". */
+/**
+ * The set of column types that store this value with the same spelling as the `defined` type. For example, the text
+ * "007" excludes `decimal`, which would store it as "7".
+ */
 export function typesForValue(defined: string | undefined, value: unknown): number {
   if (defined === 'decimal' || defined === 'uuid')
     return columnRules[defined].toCell(value as Value) === value ? anyType : anyType & ~text;

@@ -20,7 +20,10 @@ type ConstantTags<V> = V extends string
           ? 'timestamp'
           : 'null';
 
-/** For a path into JSON, `ColumnAt` gives no column or any column. */
+/**
+ * The type tags of a column. A path into JSON, for which `ColumnAt` gives either `never` or every kind of column,
+ * counts as nullable JSON.
+ */
 type ColumnTags<Column> = 'json' extends ([Column] extends [never] ? 'json' : TypeOf<Column>)
   ? 'json' | 'null'
   :
@@ -72,7 +75,7 @@ type NullByCast<E, From, To> = E extends number | bigint | { readonly value: unk
       ? never
       : 'null';
 
-/** `L` is the list of operands, and `T` the tags of all of them. */
+/** The result's type tags for the operator `Name`. `L` is its list of operands, and `T` the union of their tags. */
 type ListTags<D, C, Name, L extends readonly unknown[], T> = Name extends 'add' | 'multiply'
   ? SumOf<T> | NullIn<T>
   : Name extends 'subtract'
@@ -87,7 +90,10 @@ type ListTags<D, C, Name, L extends readonly unknown[], T> = Name extends 'add' 
             ? CommonOf<T> | NullIfAll<D, C, L>
             : 'bool' | ([Name, L[1]] extends ['eq' | 'ne', null] ? never : NullIn<T>);
 
-/** `T` is the tags of the operand before the setting. */
+/**
+ * The result's type tags for an operator whose last argument is a literal, such as `cast` or `round`. `T` holds the
+ * tags of its operand.
+ */
 type SettingTags<Name, L extends readonly unknown[], T> = Name extends 'cast'
   ? L[1] | NullByCast<L[0], T, L[1]>
   : (Name extends 'round' ? NumberOf<T> : Name extends 'toFixed' ? 'text' : 'int') | NullIn<T>;
@@ -106,7 +112,10 @@ type OperationTags<D, C, Name, L> = Name extends 'value'
             : ListTags<D, C, Name, L, Tags<D, C, L[number]>>
         : never;
 
-/** The members that an expression certainly has, which ends the recursion for a type that stands for any expression. */
+/**
+ * The type tags of the operation `E`. Optional members are skipped, which ends the recursion if `E` is the general type
+ * of all expressions.
+ */
 type MemberTags<D, C, E, Name extends keyof E> = Name extends unknown
   ? undefined extends E[Name]
     ? never
@@ -114,7 +123,8 @@ type MemberTags<D, C, E, Name extends keyof E> = Name extends unknown
   : never;
 
 /**
- * `C` holds the computed columns that `E` can name. The first test ends the recursion for `any`, and for unknown names.
+ * The type tags of the expression `E` on the table `D`, where `C` holds the computed columns that `E` can name. The
+ * first test ends the recursion for `any`, and for names that are not literals.
  */
 type Tags<D, C, E> = string extends E
   ? 'json' | 'null'

@@ -23,7 +23,10 @@ export interface PathComparison extends JsonComparison, Omit<TextComparison<Scal
 
 type Scalar = string | number | boolean;
 
-/** A bare object is read as operators, so a json column is compared with an object through `eq`. */
+/**
+ * What a `where` accepts for one column. A bare object is read as operators, so comparing a json column with an object
+ * needs `eq`.
+ */
 export type ConditionOf<Column> =
   | NullOf<Column>
   | (TypeOf<Column> extends 'json'

@@ -36,7 +36,10 @@ export function missingColumn(table: string, column: string): KimberliteError {
   return columnNotFound(table, column, `table "${table}" has no column "${column}", which its definition has; ${fix}`);
 }
 
-/** `found` never shows the value, because the caller of a function may not be allowed to read it. */
+/**
+ * The error for a stored value that does not fit its definition. `found` must describe the value without quoting it,
+ * because the caller of a function may not be allowed to read it.
+ */
 export const unreadable = (table: string, column: string, expected: string, found: string): KimberliteError =>
   new KimberliteError({
     code: 'TypeMismatch',
@@ -99,7 +102,10 @@ export class Output {
     return steps;
   }
 
-  /** With a `shape`, the values may come from any table that it uses. */
+  /**
+   * Builds the conversions for columns of these types. If the query's `shape` is given, a value may come from any table
+   * that the query reads, and not only from this one.
+   */
   private stepsOf(
     types: Iterable<readonly [string, string | undefined]>,
     required?: ReadonlySet<string>,

@@ -2,8 +2,9 @@ import { type ExportedSchema, ofModule, parseRenameNote } from './former-names.t
 import type { Entry } from './migration-log.ts';
 import { nameAfter, type Step } from './migration-steps.ts';
 
-// A later column can take the name of a dropped one, and older code would take it for its own. So a module's drop step
-// records its columns in the `progress` of its entry, as JSON, and a rollback looks there.
+// If a later column reuses the name of a dropped one, older code would mistake it for the column that it knows. A
+// module's drop step therefore records the dropped names as JSON in the `progress` of its migration log entry, which a
+// rollback checks.
 
 export const dropNote = (step: Step, version: number | undefined): string | null =>
   step.drop !== undefined && ofModule in step ? JSON.stringify({ drop: step.drop, version }) : null;

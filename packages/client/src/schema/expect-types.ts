@@ -21,7 +21,7 @@ const none: readonly unknown[] = [];
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : none);
 const entriesOf = (value: unknown): readonly [string, unknown][] => (isRecord(value) ? Object.entries(value) : []);
 const columnOf = (item: unknown): unknown => (isRecord(item) ? item['column'] : item);
-/** A uuid column is searched like text, whatever the operand's spelling. */
+/** In a condition, a uuid column stays compatible however the operand is spelled, because it is searched like text. */
 const searchedAsText = typeSet('uuid');
 
 function expectColumn(into: Expected, layout: TableLayout, path: unknown, use: Use, only = anyType): void {
@@ -58,7 +58,8 @@ function expectFields(into: Expected, layout: TableLayout, fields: unknown, use:
     const column = layout.columns.get(name);
     if (column === undefined) continue;
     const value = fields[name];
-    // Record the column even if its value is null, so that calls which differ only in their nulls have one shape.
+    // Record the column even if its value is null. Calls that differ only in which values are null then send the same
+    // `types`, and so share one cached encoding.
     const only = value === null ? anyType : typesForValue(column.type, value);
     narrow(columnsOf(into, layout), name, column.sets[use] & only);
   }

@@ -9,7 +9,10 @@ import type { Step } from './migration-steps.ts';
 // meant, because a later step may give it to another one. So the step's entry in the migration log records the rename,
 // and a module's names are those from before the steps that it lacks.
 
-/** A rename step that has begun, or that its table was created without needing. */
+/**
+ * A rename step in the migration log. It has either begun, or was skipped because its table was created with the new
+ * names.
+ */
 export interface RecordedRename {
   readonly step: string;
   /** Maps former names to new ones. */
@@ -20,7 +23,9 @@ export interface RecordedRename {
   readonly version?: number | undefined;
 }
 
-/** What a module's exports `tables` and `migration` say about its age. */
+/**
+ * What a functions module exports as `tables` and `migration`. It shows which recorded steps are newer than the module.
+ */
 export interface ExportedSchema {
   readonly tables: readonly TableDefinition[];
   /** The names of its steps. */
@@ -29,8 +34,8 @@ export interface ExportedSchema {
 }
 
 /**
- * The `progress` of a rename's entry, as JSON. `order` sorts a table's renames, because an import changes each
- * `$version`.
+ * What a rename step stores as JSON in the `progress` of its log entry. `order` sorts a table's renames; the entries'
+ * `$version` cannot, because an import changes it.
  */
 interface Note extends Omit<RecordedRename, 'step' | 'isDone'> {
   readonly order: number;
@@ -40,8 +45,8 @@ type Log = readonly Omit<Entry, '$version'>[];
 type StoredColumns = ReadonlyMap<string, { readonly type: string }>;
 
 /**
- * Marks a step that a module exports. Only such a step's rename is recorded: even the newest module lacks the other
- * steps, and so would seem older than them.
+ * Marks a step that a functions module exports. Only these steps' renames are recorded. A step that a client ran by
+ * itself is missing from every module, so even the newest module would seem to be older than it.
  */
 export const ofModule = Symbol.for('kimberlite.step');
 
@@ -77,7 +82,7 @@ export function renameNote(log: Log, steps: readonly Step[], step: Step, version
   return JSON.stringify({ names: step.rename, order, version } satisfies Note);
 }
 
-/** A table's names at one time. */
+/** A table's column names at one point in its history, mapped to the names that are stored now. */
 interface Naming {
   readonly toStored: ReadonlyMap<string, string>;
   /** The names that no column had then, because a later rename introduced them. */

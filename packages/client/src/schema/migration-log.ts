@@ -2,7 +2,8 @@ import { encodeUtf8, sha256Hasher } from '@kimberlite/base';
 import type { CommandInput } from '@kimberlite/language';
 import { encodeValue } from '../functions/values.ts';
 
-// The table in which `migrate` records what it has done. Later releases read these rows, so they are a format.
+// The table in which `migrate` records what it has done. Later releases read these rows, so their form must stay
+// compatible.
 
 export const logTable = '_migration_log';
 
@@ -14,7 +15,10 @@ export interface EntryKey {
 }
 
 export interface Entry extends EntryKey {
-  /** `creating`: the table is about to be created in a form that needs no such step. `pending`: it got another form. */
+  /**
+   * `creating` means that the table is about to be created in its final form, which does not need this step. `pending`
+   * means that it was created in another form after all, so the step must still run.
+   */
   readonly state: 'creating' | 'pending' | 'started' | 'done';
   /**
    * For `started`, a random id from which the idempotency keys of its commands follow. For `creating`, the fingerprint

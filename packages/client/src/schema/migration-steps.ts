@@ -44,7 +44,10 @@ export interface MigrationStep {
    * it.
    */
   readonly require?: readonly string[];
-  /** Maps columns to their new types. It says whether the backfills of the list see the old or the new values. */
+  /**
+   * Maps columns to their new types. Backfills that come earlier in the list of steps see the old values, and later
+   * ones see the converted values.
+   */
   readonly convert?: Readonly<Record<string, ColumnType>>;
   /** The columns to remove, with their data. */
   readonly drop?: readonly string[];

@@ -49,8 +49,8 @@ export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, no
     }
     return whole;
   };
-  // Accept a loose value only if its column allowed it when the watch began. Otherwise it comes from a later
-  // alteration.
+  // Accept a value that the definition does not allow, such as a null, only if the stored column allowed it when the
+  // watch began. If it did not, the table has been altered since, and the definition is outdated.
   const isUnaltered = Object.keys(now.replaced).length === 0;
   const firstType = (name: string): string | undefined => now.columns.get(name)?.replace('?', '');
   const onLoose: OnLoose = ({ column, isNull, error }) => {

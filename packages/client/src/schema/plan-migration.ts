@@ -52,7 +52,10 @@ interface PlannedTable {
   readonly comparison: Comparison;
   readonly isNew: boolean;
   readonly pending: readonly Step[];
-  /** If set, `comparison` has a plan of its own, which is not applied. */
+  /**
+   * Set if a newer version of the application has migrated the table. `comparison` then writes to a separate plan,
+   * which is reported but not applied.
+   */
   readonly outdated: Outdated | null;
 }
 
@@ -67,7 +70,8 @@ function record({ plan, tenantId }: Planning, ...entry: [EntryKey, Parameters<ty
 }
 
 /**
- * The steps that an existing table still needs. It finishes the record of a client that died after creating the table.
+ * The steps that an existing table still needs. If a client died after creating the table and left entries in the state
+ * `creating`, this also plans to settle them.
  */
 function pendingSteps(planning: Planning, shape: TableShape, steps: readonly Step[]): readonly Step[] {
   return steps.filter((step) => {
@@ -112,8 +116,8 @@ function whyOutdated(planning: Planning, table: string, steps: readonly Step[], 
 }
 
 /**
- * The settings that the table has lost since the caller's version and steps first reached it. A caller that brings a
- * new version or step is newer than every change.
+ * The ids of the column definitions, references and checks that were replaced after the caller's version and steps were
+ * first applied to the table. It is empty for a caller with a new version or step, which is newer than every change.
  */
 function replacedLater(planning: Planning, table: string, steps: readonly Step[]): ReadonlySet<number> {
   const { log, version, replaced } = planning;
@@ -172,7 +176,8 @@ function planCreation(planning: Planning, comparison: Comparison): void {
   const { tenantId, log, plan } = planning;
   const { shape, steps } = comparison;
   const create = creatable(planning, comparison.create);
-  // These steps were applied to an earlier table of this name, which has been dropped.
+  // Delete the entries of steps that the caller does not list. They belong to an earlier table of this name, which has
+  // been dropped.
   for (const entry of unknownSteps(planning, create.table, steps)) {
     const key = keyOf(entry);
     plan.stages.push(commandStage(null, { type: 'Delete', tenantId, table: logTable, key, ifVersion: entry.$version }));

@@ -47,8 +47,9 @@ const completedBy = ({ backfill = {}, require = [] }: Step): string[] => [...Obj
 
 const convertedBy = ({ convert = {} }: Step): string[] => Object.keys(convert);
 
-// Whether a backfill computes its values from the row, and so depends on the columns' types. A database that skips a
-// release gets an old backfill and a later change of type in one call, with no sign of their order.
+// Whether a backfill computes its values from the row, and so depends on the columns' types. That matters if a database
+// skips a release of the application: it then gets an old backfill and a later change of type in one migration, with no
+// sign of their order.
 const readsRows = ({ backfill = {} }: Step): boolean =>
   Object.values(backfill).some((each) => typeof each === 'function');
 const isNumber = (type: ColumnType): boolean => type === 'int' || type === 'float';
@@ -166,7 +167,8 @@ function planRename(planning: StepPlanning, names: Readonly<Record<string, strin
     if (nameAfter(later, to) !== undefined && definitionOf(planning, to) === undefined) {
       refuse(planning, `${text}: the definition has no such column; define it, or drop it in a later step`);
     }
-    // The step was interrupted after its command, or the table is older than the column.
+    // Skip a column that is not there. Either it was renamed before this step was interrupted, or the table has never
+    // had it.
     if (!shape.columns.has(from)) continue;
     if (shape.columns.has(to)) refuse(planning, `${text}: both columns exist; drop one in an earlier step`);
     alter(planning, text, { rename: { [from]: to } });

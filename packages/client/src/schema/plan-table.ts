@@ -21,7 +21,10 @@ import {
 export interface Comparison extends TablePlanning {
   readonly keepsNewer: boolean;
   readonly version: number | undefined;
-  /** Whether the caller's version and the log rule out a rollback. It is determined only if `replaced` is not empty. */
+  /**
+   * Whether the migration log shows that no newer version of the application has migrated the table. It is determined
+   * only if `replaced` is not empty.
+   */
   readonly isLatest: boolean;
   /** The ids of the settings that were replaced or removed after the caller's version, by a migration or otherwise. */
   readonly replaced: ReadonlySet<number>;
@@ -89,7 +92,7 @@ function planReplacement(
   });
 }
 
-/** Why `migrate` does not make this change, as a remedy. */
+/** If `migrate` cannot change the column from `current` to `wanted`, returns what to do instead. Null if it can. */
 export function changeProblem({ shape }: TablePlanning, current: ColumnShape, wanted: ColumnShape): string | null {
   const isFixed = current.generated !== null || shape.primaryKey.includes(current.name);
   const isConvertible = !isFixed && conversions[current.type].includes(wanted.type);
@@ -102,7 +105,10 @@ export function changeProblem({ shape }: TablePlanning, current: ColumnShape, wa
     : null;
 }
 
-/** Whether the two differ only as the columns that `import --create` infers today and in release 0.2.0. */
+/**
+ * Whether the columns differ only in that `current` is a uuid or a decimal where `wanted` is text or a float.
+ * `import --create` infers the former types now, and inferred the latter in release 0.2.0.
+ */
 function isImportedAs(current: ColumnShape, wanted: ColumnShape): boolean {
   const type = current.type === 'uuid' ? 'text' : current.type === 'decimal' ? 'float' : null;
   return type !== null && describeColumn({ ...current, type }) === describeColumn(wanted);
@@ -230,7 +236,10 @@ function planConstraint(
   else plan.kept.push(...stage.texts);
 }
 
-/** Constraints that the definition does not mention stay, as indexes do. */
+/**
+ * Plans the references and checks that the definition asks for. Existing ones that it does not mention are kept, as
+ * indexes are.
+ */
 export function planConstraints(comparison: Comparison): void {
   const { create, shape } = comparison;
   for (const [name, reference] of Object.entries(create.references ?? {})) {

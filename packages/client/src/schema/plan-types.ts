@@ -23,14 +23,17 @@ export interface StepTable {
 /** The values that a step writes. */
 export interface Fill extends Pick<Step, 'name' | 'where' | 'overwrite'> {
   readonly backfill: NonNullable<Step['backfill']>;
-  /** Whether the values are those of a command instead of a typed table, as a validated default is. */
+  /**
+   * Set if the values are already in the form that a command takes, as a validated default is, and so skip a typed
+   * table's conversion.
+   */
   readonly isStoredForm?: true;
 }
 
 export type Work =
   | { readonly kind: 'command'; readonly command: CommandInput }
   | { readonly kind: 'backfill'; readonly table: StepTable; readonly fill: Fill }
-  /** `fills` give values to the nulls that remain or appear. */
+  /** Makes a column required. `fills` replace the nulls that remain, or that other clients write meanwhile. */
   | { readonly kind: 'require'; readonly table: StepTable; readonly column: string; readonly fills: readonly Fill[] };
 
 /** Work that is reported together. */
@@ -39,11 +42,14 @@ export interface Stage {
   readonly works: Work[];
   /** The log entry that is started before the work and finished after it. */
   readonly entry?: EntryKey;
-  /** What the entry records about a rename, from before the work starts. */
+  /** The renamed or dropped columns, as text that is stored in the log entry before the work starts. */
   readonly note?: string | null;
   /** If the cluster rejects the work, it is reported as kept, and the migration goes on. */
   readonly isOptional?: true;
-  /** Names work that no later plan would show to be done, so that one migration runs it only once. */
+  /**
+   * An id for work whose completion does not show in the schema. A migration remembers the id, so that it does not
+   * repeat the work each time that it plans again.
+   */
   readonly onceAs?: string;
 }
 

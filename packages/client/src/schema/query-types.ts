@@ -36,7 +36,10 @@ type OwnNames<D extends TableDefinition> =
   | 'or'
   | 'not';
 
-/** The compiler compares each of these patterns with every other path, so they follow only one reference. */
+/**
+ * Paths into the json columns of related tables. They follow only one reference, because the compiler compares each
+ * such pattern with every other path, which is slow.
+ */
 type RelatedJsonPath<D> = JsonPath<Paths<D, 'json', 1>>;
 
 type PathCondition<D, N> =
@@ -94,7 +97,10 @@ export type ExpressionOf<D extends TableDefinition, Other = never> =
   | CountOf<D>
   | Operation<Operand<D> | Other, CountOf<D>, Date>;
 
-/** The name of a counted relation takes a condition on the count, or one on the rows. */
+/**
+ * The `where` of a query with the computed columns `C` and the `with` `W`. A relation that `W` counts takes either a
+ * condition on the count, or `some` or `none`.
+ */
 type WhereWith<D extends TableDefinition, C, W> = WhereOf<Computing<D, C, W>> | WhereOf<Computing<D, C>>;
 
 /** Checks the computed columns `C`, beside the `with` `W`. */
@@ -163,7 +169,10 @@ type GroupColumns<D, G, A> = [OperationNames<A>] extends [never]
   ? FoldedColumns<D, G, A>
   : WithOperations<FoldedColumns<D, G, Omit<A, OperationNames<A>>>, Pick<A, OperationNames<A>>>;
 
-/** The first test also keeps the compiler from expanding every possible aggregate while it infers `A`. */
+/**
+ * The `having` of a query that groups by `G` and has the aggregates `A`. The test `A extends unknown` keeps the
+ * compiler from expanding every possible aggregate while it infers `A`.
+ */
 type HavingOf<D, G, A> = A extends unknown
   ? string extends keyof A
     ? WhereInput
@@ -257,7 +266,10 @@ export type Selected<D extends TableDefinition, S, Int> = [Extract<S, `${string}
 type SelectOf<Q> = 'select' extends keyof Q ? (NonNullable<Q['select']> extends readonly (infer S)[] ? S : never) : '*';
 type NestedOf<Q> = 'with' extends keyof Q ? NonNullable<Q['with']> : None;
 
-/** A reference leads to no row if one of its columns is null, or if `where` excludes the row. */
+/**
+ * The value that `with` adds for one relation: a count, a list or one row. That row can be null if a column of the
+ * reference is nullable, or if the relation has a `where`.
+ */
 type Related<D extends TableDefinition, Kind, Q, Int> = Q extends undefined
   ? undefined
   : Q extends { readonly count: true }

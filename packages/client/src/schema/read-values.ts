@@ -38,7 +38,10 @@ const readers: Readonly<Record<string, ReadValue>> = {
   rounded: (value) => (Number.isNaN(Number(value)) ? undefined : Number(value)),
 } satisfies Record<ColumnType | 'rounded', ReadValue>;
 
-/** The type `rounded` is that of an aggregate which is a float, and so is never exact. */
+/**
+ * Returns the conversion to a defined type. Besides the column types, it takes `rounded`: the type of a sum or mean
+ * that is a float, which need not convert exactly.
+ */
 export const readerOf = (type: string, isBigint: boolean): ReadValue | undefined =>
   type === 'int' && isBigint ? readBigint : readers[type];
 

@@ -26,7 +26,7 @@ export class TableLayout {
   readonly required: ReadonlySet<string>;
   /** The types of the columns, and of `$expiresAt`. */
   readonly types = new Map([['$expiresAt', 'timestamp']]);
-  /** The type of each defined column, and the types that may stand for it. */
+  /** For each defined column, its type and the sets of stored types that are compatible with it. */
   readonly columns = new Map<string, { readonly type: string; readonly sets: Compatible }>();
   readonly conditions: Conditions;
 

@@ -3,7 +3,8 @@ import { conditionsIn, renameConditions, visitWhere } from '@kimberlite/language
 import { columnRules, isRecord, toJson } from '@kimberlite/language/values';
 import { mapOperands, operatorsOf } from '@kimberlite/language/queries';
 
-// One form for what a definition asks for and what `$tables` lists. Two things are the same if their descriptions are.
+// A common form for a table's definition and its row in `$tables`, so that the two can be compared. Two columns or
+// constraints count as equal if their descriptions as text are equal.
 
 export interface ColumnShape {
   readonly name: string;
@@ -18,7 +19,10 @@ export interface ColumnShape {
 
 export type ColumnShapes = ReadonlyMap<string, ColumnShape>;
 
-/** A table of the cluster. A plan changes it as its commands will. */
+/**
+ * The schema of an existing table. Planning updates it with each planned command, so that later steps see the table as
+ * it will be.
+ */
 export interface TableShape {
   /** The position of its CreateTable. */
   readonly created: number;
@@ -117,7 +121,10 @@ export const namesIn = (where: Where): readonly string[] => conditionsIn(where).
 const sortedMembers = (_name: string, value: unknown): unknown =>
   isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
 
-/** Does not depend on the order of members, the spelling of a value or of a path, or whether `eq` is written out. */
+/**
+ * A canonical text for comparing check constraints. It does not depend on the order of members, the spelling of a value
+ * or of a path, or whether `eq` is written out.
+ */
 export function describeCheck(columns: ColumnShapes, where: Where): string {
   const condition = (given: unknown, name: string): unknown => {
     const { type = 'json' } = columns.get(name) ?? {};

@@ -65,7 +65,8 @@ export function wantedTables(tenantId: number, definitions: readonly TableDefini
   const wanted = definitions.map((definition): WantedTable => {
     const { name: table, columns, primaryKey, indexes, references, checks } = definition;
     claim(`table "${table}"`);
-    // Nodes of protocol versions 1 and 2 reject these members even if they are empty.
+    // Leave out `references` and `checks` if they are empty, because nodes of protocol versions 1 and 2 reject them
+    // even then.
     const constraints = Object.entries({ references, checks }).filter(
       ([, named]) => Object.keys(named ?? {}).length > 0,
     );

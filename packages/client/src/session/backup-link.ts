@@ -16,7 +16,7 @@ const redialMs = { first: 250, max: 120_000 } as const;
 
 /** A second connection, to a random backup that is neither slow nor clearly farther than the primary. */
 export class BackupLink {
-  /** Null unless it can take reads. */
+  /** The connection to the backup once it can take reads, and otherwise null. */
   ready: Link | null = null;
   readonly slow = new SlowBackups();
   #link: Link | null = null;
@@ -34,7 +34,7 @@ export class BackupLink {
     return this.#link !== null;
   }
 
-  /** Does nothing while the last dial is too recent. */
+  /** Dials the next endpoint other than the primary's, unless the pause after the last dial is still running. */
   dial(primary: Link, nowMs: number): void {
     if (nowMs < this.#nextDialMs) return;
     const { policy, links, options } = this.#state;
@@ -74,8 +74,8 @@ export class BackupLink {
       link.send(link.askStatus(nowMs));
     } else if (message.type === 'status') {
       link.onStatus(message.row, nowMs);
-      // Compare the backup with the primary under its current load. Take the better of two round trips, so that one
-      // stall does not decide.
+      // Use the backup only if it is healthy, and not clearly farther than the primary is under its current load. The
+      // primary's time is the better of its last two round trips, so that one stall does not decide.
       const primaryMs = Math.min(...(links.active?.samplesMs.slice(-2) ?? [0]));
       if (link.strikes > 0) this.close();
       else if (!isNearer(primaryMs, link.roundTripMs)) this.ready = link;

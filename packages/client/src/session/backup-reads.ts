@@ -13,7 +13,10 @@ import type { SessionInput } from './session-types.ts';
  * long after they could not use the backup, for example because a write was in flight.
  */
 const periodMs = 1_000;
-/** This many reads within `countMs` are worth a status request and a second connection. */
+/**
+ * A client considers reading from a backup only if it makes this many reads within `countMs`. Fewer are not worth a
+ * status request and a second connection.
+ */
 const readsMinDefault = 50;
 const countMs = 5_000;
 /**
@@ -21,7 +24,7 @@ const countMs = 5_000;
  * this old, or older while replies are slow.
  */
 const drainMs = 100;
-/** The periods with a refusal after which another backup is tried. */
+/** Another backup is tried once the current one has refused reads this many times. */
 const refusalsMax = 3;
 
 /**
@@ -35,7 +38,7 @@ export class BackupReads {
   readonly #state: SessionState;
   readonly #backup: BackupLink;
   readonly #readsMin: number;
-  /** The link that has the ordered calls, or null for the primary's. */
+  /** The link to the backup while linearizable reads are going there, or null while they go to the primary. */
   #used: Link | null = null;
   #outbox: ClientMessage[] = [];
   /** The reads since `countedMs`. */
@@ -57,7 +60,10 @@ export class BackupReads {
     return this.#backup.isOpen;
   }
 
-  /** Sees each input but calls. Returns whether it belonged to the backup's link. */
+  /**
+   * Is given every input of the session except new calls. Returns true if the input was an event of the backup's link,
+   * and so has been handled.
+   */
   take(input: SessionInput, nowMs: number): boolean {
     const used = this.#used;
     this.#inputMs = nowMs;
@@ -172,7 +178,10 @@ export class BackupReads {
   }
 }
 
-/** A session gets the class through this, so that browser bundles can leave it out. */
+/**
+ * A session is given a factory for `BackupReads` instead of importing the class, so that browser bundles can leave it
+ * out.
+ */
 export interface BackupReadsOption {
   readonly backupReads?: ((state: SessionState) => BackupReads) | undefined;
 }

@@ -11,7 +11,10 @@ const waits = (call: Call): boolean => call.at === null && !call.settled;
 
 /** Calls in the order issued. A call that was settled, or sent out of order, stays in the array and is skipped. */
 export class CallQueue {
-  /** Absent in a client without tables, whose commands return no rows. */
+  /**
+   * The sizes of the rows that earlier commands have returned, for sizing batches. Absent in a client without tables,
+   * whose commands return no rows.
+   */
   readonly sizes: ReturnedSizes | undefined;
   readonly #compactBytes: Dialect['compactBytes'];
   #items: Call[] = [];
@@ -69,8 +72,9 @@ export class CallQueue {
       if (call.isUndecided && calls.length > 0) break;
       hasMutation ||= call.isMutation;
       if (hasMutation && calls.length + 1 > this.#callsMax) break;
-      // Chaining takes one byte for each call. The first call's byte is counted with the second, because a list of one
-      // has a shorter header, which leaves space for it.
+      // In a request with a mutation, allow one byte per call for the mark that chains it to the call before it. The
+      // first call's byte is counted with the second call: a list of one call has a shorter header, which leaves space
+      // for it.
       const chainBytes = hasMutation ? ([0, 2][calls.length] ?? 1) : 0;
       bytes += call.packed.length + chainBytes;
       compactBytes += (this.#compactBytes?.(call.packed) ?? 0) + chainBytes;
@@ -90,7 +94,7 @@ export class CallQueue {
     const grown = Math.min(this.#callsMax * 1.03 + 0.25, commandsPerRequestMax);
     this.#callsMax = ran === sent ? grown : Math.max(1, ran / 2, sent / 4);
   }
-  /** The queries that any replica may answer. They need not keep their order. */
+  /** The waiting weak reads: queries that are not linearizable, so that any replica may answer them, in any order. */
   weak(): readonly Call[] {
     return this.#items.slice(this.#at).filter((call) => waits(call) && call.level.type !== 'linearizable');
   }

@@ -27,7 +27,7 @@ export class Call {
   declare readonly deadlineMs: number;
   /** No later command is sent until this call is answered. */
   declare readonly isBarrier: boolean;
-  /** A weak read that goes to the active link, even if another replica is nearer. */
+  /** Whether this non-linearizable read must use the session's main connection, even if another replica is nearer. */
   declare readonly isPinned: boolean;
   /** The `replyShare` for rows of an ordinary size. */
   declare readonly ordinaryShare: number;
@@ -93,13 +93,20 @@ export interface Request {
   sentMs: number;
   /** When the client learned that the latest transmission had arrived; infinity until then. */
   arrivedMs: number;
-  /** The connection of the last transmission, and the value of `lost` before the first transmission there. */
+  /**
+   * `connection` carried the last transmission. `lostElsewhere` counts the transmissions in `lost` that were made on
+   * earlier connections.
+   */
   connection: number;
   lostElsewhere: number;
-  /** The calls of longer bodies that may have been admitted under this number before a denial. */
+  /**
+   * The calls of this request's earlier bodies, from before denied calls were removed. The cluster may have admitted
+   * one of those bodies instead of the current one.
+   */
   earlierBodies?: readonly (readonly Call[])[];
   /**
-   * A denial left a gap at this number. The primary holds back later calls until it is filled, even by an empty batch.
+   * Set after the request was denied, which leaves its number unused. The primary holds back later requests until it
+   * gets this number, so the request must be resent even if no calls are left in it.
    */
   fillsGap: boolean;
   /** The highest op that the client had seen when it made the request. */

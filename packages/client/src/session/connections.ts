@@ -18,7 +18,7 @@ import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-
 
 /** A connection for calls. */
 export class Link extends MeasuredLink {
-  /** Dialled with a request to forward it. */
+  /** Whether the connection goes through another node, which was asked to forward it to the replica. */
   isForwarded = false;
   /** The known view and primary when it was dialled. */
   known: Connections['known'] = null;
@@ -39,13 +39,22 @@ export class Link extends MeasuredLink {
   seenOp = 0;
 }
 
-/** A late dial may take this many times the usual timeout, while other endpoints are tried. */
+/**
+ * A dial that has missed its timeout continues in the background for up to this many times that timeout, while other
+ * endpoints are tried.
+ */
 const lateFactor = 10;
 /** The upload rate first assumed for a large request. A lower one would delay the detection of a dead connection. */
 const slowBytesPerSecond = 500_000;
-/** How often silent connections double the time allowed for an upload: to over a minute for the largest request. */
+/**
+ * Each connection that is replaced for being silent doubles the time allowed for an upload, up to this many times. That
+ * gives the largest request over a minute.
+ */
 const silencesMax = 5;
-/** How often the pause between a forwarded client's direct dials doubles: from a second to about a minute. */
+/**
+ * A client whose connection is forwarded keeps trying to dial the primary directly. The pause between tries doubles up
+ * to this many times, from a second to about a minute.
+ */
 const shortcutDoublingsMax = 6;
 /**
  * How long a spare connection (the scout) waits at the primary's announced successor. The primary hands over within
@@ -177,7 +186,8 @@ export class Connections {
     link.sinceMs = nowMs;
     this.#policy.welcomed(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
-    // The primary waits for this status request before it hands over.
+    // During a planned handover, send a status request after this handshake. The primary waits for that request before
+    // it hands over.
     if (nowMs < this.#successorUntilMs) this.askStatus(nowMs);
   }
 
@@ -204,7 +214,10 @@ export class Connections {
     this.#quiet = null;
   }
 
-  /** Forgets a link that ended; without a reason, its endpoint is not at fault. True when it was the active one. */
+  /**
+   * Forgets a link that has ended, and returns whether it was the active one. A `reason` counts as a failure of its
+   * endpoint, and null does not.
+   */
   ended(link: Link, reason: string | null, nowMs: number): boolean {
     if (this.#quiet === link) {
       this.#quiet = null;
@@ -250,7 +263,8 @@ export class Connections {
   }
 
   /**
-   * Keeps a spare connection (the scout) at the primary's successor. That is its only use while the primary is serving.
+   * While a handover is announced, keeps a spare connection (the scout) open to the primary's successor. At any other
+   * time, a client whose primary is serving needs no scout, and closes it.
    */
   #awaitSuccessor(nowMs: number): void {
     if (nowMs >= this.#successorUntilMs) return this.#releaseScouts();
@@ -272,7 +286,10 @@ export class Connections {
     return this.isPrimary(this.#shortcut);
   }
 
-  /** True when a direct link has replaced the forwarded one. */
+  /**
+   * Tries to replace a connection that another node forwards with a direct one to the primary. Returns true once it
+   * has.
+   */
   #takeShortcut(nowMs: number): boolean {
     const shortcut = this.#shortcut;
     const timing = this.#timing;
@@ -364,7 +381,10 @@ export class Connections {
     this.active = null;
   }
 
-  /** Frees the scout's slot when its handshake is overdue. One such dial continues as the late connection. */
+  /**
+   * Gives up waiting for the scout, the connection that looks for the primary, once its handshake is overdue, so that
+   * another endpoint can be dialled. One such overdue dial continues as `#late`.
+   */
   #checkScout(nowMs: number): void {
     const { scout, known } = this;
     if (scout === null || scout.phase === 'ready') return;
@@ -398,7 +418,10 @@ export class Connections {
     this.scout = null;
   }
 
-  /** A late dial that completes its handshake becomes the scout. */
+  /**
+   * If the overdue dial in `#late` has completed its handshake after all, makes it the scout: the candidate to replace
+   * the active connection.
+   */
   #checkLate(nowMs: number): void {
     const late = this.#late;
     if (late === null) return;
@@ -428,7 +451,8 @@ export class Connections {
       this.#shortcutMs = nowMs;
       return true;
     }
-    // The scout is no better. Release it at once to dial a new primary, or after a while to try another node.
+    // The scout is no better than the active connection. Close it at once if a new primary has become known, and
+    // otherwise after a while, so that another node can be tried.
     if (scout.known !== this.known || nowMs - scout.sinceMs > this.#pacing.extendedMs(this.#timing.dwellMs))
       this.#releaseScout();
     return false;
@@ -462,9 +486,9 @@ export class Connections {
   #dial(nowMs: number, isFailing: boolean): void {
     const except = this.active?.endpoint ?? null;
     const primary = this.known === null ? null : this.#policy.of(this.known.primary, nowMs);
-    // Also redial a primary that has long been silent, because only the connection may be dead. Alternate with the
-    // other endpoints, if any may be dialled now. They go first: after an idle time, any connection has long been
-    // silent.
+    // If the primary has long been silent, alternate between redialling it, since only the connection may be dead, and
+    // dialling other endpoints. Start with another endpoint, because a healthy connection has also long been silent
+    // after an idle time.
     const isDead = this.#isDead(isFailing, nowMs);
     // If the active link is not at the primary, dial the primary's endpoint even if it is the link's own. Behind a
     // balancer, a new connection may reach another node.

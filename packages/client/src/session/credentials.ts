@@ -8,13 +8,13 @@ export interface Credential {
 
 /** Supplies a session's tokens. Give the session a `tick` after each change. */
 export interface Credentials {
-  /** Whether calls without a timeout outlast the problem that `request` returns. */
+  /** Whether calls without a timeout keep waiting, instead of failing, when `request` reports a problem. */
   readonly keepsCalls?: boolean;
   /** Null while there is no usable token. The session does not dial then. */
   current(): Credential | null;
   /** Asks for a token because work is waiting. Returns why there is none, or null if it is worth waiting. */
   request(): string | null;
-  /** Whether the problem that `request` returns is a failure to get a token, and no refusal by a node. */
+  /** Whether the problem that `request` reports is a failure to get a token, rather than a node's refusal of one. */
   isProblemTemporary?(): boolean;
   accepted(credential: Credential): void;
   refused(credential: Credential, reason: string): void;

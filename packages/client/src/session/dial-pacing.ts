@@ -13,9 +13,9 @@ import type { MeasuredLink } from './measured-link.ts';
 const keptMs = 60_000;
 /** Handshakes that may time out before the timeout doubles. A few can be due to unreachable addresses. */
 const freeTimeouts = 2;
-/** TCP, TLS, the WebSocket upgrade and the hello. */
+/** The round trips that opening a connection takes: one each for TCP, TLS, the WebSocket upgrade and the hello. */
 const handshakeRoundTrips = 4;
-/** The longest time that a slow handshake can add to the later ones. */
+/** A slow handshake extends the time allowed for later ones, to at most this long. */
 const handshakeMsMax = 10_000;
 
 /** Slows a client's search for the primary while the cluster is busy. */
@@ -23,9 +23,9 @@ export class DialPacing {
   /** Handshakes that have timed out since the primary last served or changed. */
   timeouts = 0;
   readonly #timing: ClientTiming;
-  /** Alarms after which the same primary went on serving. */
+  /** How often the client has suspected the primary of failing, and the same primary then went on serving. */
   #falseAlarms = 0;
-  /** When the current alarm began; null without one. */
+  /** When the client began to suspect the primary of failing, or null if it does not. */
   #alarmMs: number | null = null;
   /** How much longer the latest handshake took than its round trips explain. A high value means a busy node. */
   #handshakeMs = 0;
@@ -41,7 +41,10 @@ export class DialPacing {
     this.#latestMs = nowMs;
   }
 
-  /** Ends any alarm. It was justified if the primary or its connection has changed. */
+  /**
+   * Records that the client no longer suspects the primary of failing. The suspicion `wasJustified` if the primary or
+   * the connection to it has changed.
+   */
   endAlarm(nowMs: number, wasJustified: boolean): void {
     if (this.#alarmMs !== null) {
       this.#falseAlarms += 1;

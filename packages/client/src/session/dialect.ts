@@ -26,8 +26,8 @@ export interface Dialect {
   readonly missingOfCall: typeof findFeature;
   readonly missingOfWatch: typeof missingWatchFeature;
   /**
-   * This and the next two members are omitted for a client of functions: its nodes are newer, and its calls have one
-   * form.
+   * A client that only calls functions omits this and the next two members. They deal with old nodes and with the
+   * compact encoding of commands, neither of which it meets.
    */
   readonly olderWatchLimit?: typeof olderWatchLimit;
   readonly VersionRequests?: typeof VersionRequests;
@@ -67,7 +67,10 @@ export const functionsDialect: Dialect = {
   decodeAnswer: decodeFunctionAnswer,
 };
 
-/** For the client of a machine. Its first query fails on a node of version 1, so it never opens a watch there. */
+/**
+ * The dialect of a custom machine's client. `missingOfWatch` has nothing to report, because on a node that is too old,
+ * the client's first query fails before it can open a watch.
+ */
 export const machineDialect: Dialect = {
   missingOfCall: (_, { code }, nodeVersion) =>
     code === 'InvalidCommand' ? lacking('a state machine', machinesVersion, nodeVersion) : null,

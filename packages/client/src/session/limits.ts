@@ -21,7 +21,8 @@ export const requestsGatheringMax = 8;
 export const requestsInFlightMax = sessionWindowMax;
 
 /**
- * No further request is made while those in flight have this much `replyShare`, because they may all end up in one op.
+ * No further request is sent while those in flight are expected to return this many times one request's limit on
+ * returned rows. They may all end up in one op, which has a limit too.
  */
 export const replySharesInFlightMax = 2;
 

@@ -7,7 +7,10 @@ export type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
 export type LinkOptions = Pick<SessionOptions, 'codec' | 'credentials' | 'isDialQueued'>;
 export type EmitLinkOutput = (output: Extract<SessionOutput, { type: 'connect' | 'disconnect' | 'send' }>) => void;
 
-/** Round trips kept. Noise only ever adds time, so the shortest of them is the distance. */
+/**
+ * The number of recent round trips that a link keeps. The shortest is taken as its distance, because noise only ever
+ * adds time.
+ */
 const samplesMax = 8;
 /** Round trips after which a link's distance counts as known. */
 export const samplesMin = 4;
@@ -33,7 +36,7 @@ export class MeasuredLink {
   replica: ReplicaId | null = null;
   /** The negotiated protocol version. A node may run an older release than this client. */
   declare version: number;
-  /** What its hello carried. */
+  /** The credential that the link logged in with. */
   credential: Credential | undefined;
   /** When the hello or the latest status request was sent. */
   declare askedMs: number;
@@ -83,12 +86,12 @@ export class MeasuredLink {
     this.#emit({ type: 'disconnect', connection: this.number });
   }
 
-  /** Restarts the handshake's timeout while it may be waiting behind others of this process. */
+  /** Restarts the handshake's timeout while this dial may still be queued behind other dials of this process. */
   excuseQueueing(nowMs: number): void {
     if (this.welcome === null && this.#options.isDialQueued?.(this.endpoint)) this.receivedMs = nowMs;
   }
 
-  /** Returns false, and sends nothing, if there is no usable token. */
+  /** Sends the handshake message. Returns false, and sends nothing, if there is no usable token. */
   sendHello(client: ClientId, cluster: ClusterId | null, nowMs: number): boolean {
     const credential = this.#options.credentials?.current();
     if (credential === null) return false;
@@ -116,7 +119,10 @@ export class MeasuredLink {
     return [{ type: 'status' }];
   }
 
-  /** Nodes of protocol version 1 report no `health`. */
+  /**
+   * Records a status reply's round trip, and whether it shows a healthy replica. Nodes of protocol version 1 report no
+   * `health`, so only their `status` counts.
+   */
   onStatus({ status, health }: StatusRow, nowMs: number): void {
     if (this.isAsked) this.#sample(nowMs);
     this.isAsked = false;
@@ -129,7 +135,8 @@ export class MeasuredLink {
     this.roundTripMs = Math.min(...this.samplesMs);
     const { length } = this.samplesMs;
     const medianMs = [...this.samplesMs].sort((a, b) => a - b)[length >> 1] as number;
-    // Do not fix the usual time on the first few samples, because on a busy cluster they may be quick by chance.
+    // During the first few samples, let `usualMs` rise as well as fall, because on a busy cluster an early sample may
+    // be quick by chance.
     const isEarly = length <= samplesMin && this.roundTripMs > marginMs;
     this.usualMs = isEarly ? medianMs : Math.min(this.usualMs, medianMs);
     const limitMs = slowFactor * this.usualMs + slowMarginMs;

@@ -21,7 +21,10 @@ const has = (value: unknown, test: (name: string, member: unknown) => boolean): 
 
 const newerTenantColumn = /^(history(Bytes|From|Seconds)|idempotency(Window|Ids|Seconds))$/;
 
-/** Features that pass the validation of version 1, and fail when they meet the table. */
+/**
+ * Names the newer feature behind a rejection, for features that a node of protocol version 1 accepts in validation and
+ * rejects only when it checks the table's columns. False if there is none.
+ */
 function schemaFeature(sent: unknown, { code, details }: CallFailure): string | false {
   const column = String(details?.['column']);
   const hasCondition = (test: (name: string, operand: unknown) => boolean): boolean =>
@@ -40,7 +43,8 @@ function schemaFeature(sent: unknown, { code, details }: CallFailure): string | 
 
 export function findFeature(call: Call, problem: CallFailure, nodeVersion: number): MissingFeature | null {
   const isOfSchema = isVersion1ColumnProblem(problem.message);
-  // Version 1 rejects tenant 0, which `$revocations` belongs to, as an invalid id.
+  // `InvalidTenantId` can mean a missing feature too: protocol version 1 rejects a query of `$revocations` that way,
+  // because that table belongs to tenant 0.
   if (!isOfSchema && problem.code !== 'InvalidCommand' && problem.code !== 'InvalidTenantId') return null;
   const unpacked = unpack(call.packed);
   if (!unpacked.ok) return null;

@@ -7,7 +7,10 @@ import { queryMessage } from './sender.ts';
 
 /** The interval between health checks of the replica that serves weak reads. */
 const checkMs = 2_000;
-/** Checks and probes go on for this long after a weak read, so a client that makes none causes none. */
+/**
+ * Health checks and the search for a nearer replica continue for this long after a non-linearizable read. A client
+ * without such reads never runs them.
+ */
 const searchMs = 3_000;
 /** The near link is closed after this long without a weak read. */
 const idleMs = 300_000;

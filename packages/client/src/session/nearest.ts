@@ -9,7 +9,10 @@ const marginFactor = 1.25;
 const busyFactor = 1.5;
 /** Consecutive signs of bad health after which any healthy replica is better. One may be a passing view change. */
 export const strikesMax = 2;
-/** The pause before a doubted replica is asked again, and the first pause between two probes of an endpoint. */
+/**
+ * The pause before a replica that has seemed unhealthy is asked for its status again, and the first pause between two
+ * probes of an endpoint.
+ */
 const retryMs = 1_000;
 /** The longest pause between probes of an endpoint that would be better if it were healthy. */
 const promisingMaxMs = 16_000;
@@ -17,10 +20,14 @@ const promisingMaxMs = 16_000;
 const restMs = 600_000;
 /** The pause before an endpoint that was no nearer is measured a second time, because either end may have been busy. */
 const confirmMs = 30_000;
-/** How often the endpoints are checked for a due probe. There may be thousands of steps in that time. */
+/**
+ * How often the endpoints are checked for a due probe. Checking on every step of the session would be too costly, since
+ * there can be thousands in this time.
+ */
 const scanMs = 250;
 /**
- * The pause between round trips that measure slowness. Without it, all could fall between two stalls of the replica.
+ * The pause between the status requests that test whether a replica is slow. Sent back to back, they could all fall
+ * between two of its stalls.
  */
 const spacingMs = 400;
 
@@ -30,8 +37,9 @@ export const isNearer = (candidateMs: number, currentMs: number): boolean =>
 export const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length >= samplesMin;
 
 /**
- * A link's distance, or 0 while its round trips vary too much to tell. A busy node seems far away, but probes would add
- * to the cluster's load, and a move would run all live queries again.
+ * A link's shortest round trip, or 0 while its round trips vary too much, which keeps the client from looking for a
+ * nearer replica. A busy node only seems far away: probes would add to the cluster's load, and a move would run all
+ * live queries again.
  */
 function distanceMs({ samplesMs, roundTripMs }: MeasuredLink): number {
   // Tolerate one slow round trip, because a login or a single stall says nothing about the load.
@@ -144,7 +152,8 @@ export class Nearest<Link extends MeasuredLink> {
     const isUnhealthy = current.strikes >= strikesMax;
     const slowMs = isUnhealthy || this.#policy.known().length < 2 ? 0 : current.slowMs;
     const currentMs = isUnhealthy ? Infinity : slowMs || (nowMs < this.#stayUntilMs ? 0 : distanceMs(current));
-    // No replica is clearly nearer than one within the margin, so the clients of a local cluster never probe.
+    // Stop searching if the current replica is healthy, and is either not yet measured or within `marginMs`, where no
+    // other can be clearly nearer. The clients of a local cluster therefore never probe.
     if (!isUnhealthy && (currentMs <= marginMs || !isMeasured(current))) this.stop();
     // If the current replica is unhealthy or slow, probe its own endpoint too. That may be a balancer's address, which
     // can lead to a healthy replica next time.
@@ -221,8 +230,8 @@ export class Nearest<Link extends MeasuredLink> {
 }
 
 /**
- * A replica that is catching up, or has just done so, answers slowly. A known distance therefore rises only while the
- * replica is healthy, and at most doubles, so that one slow probe does not keep its clients away.
+ * Records a probe's result. An endpoint's known round trip rises only while its replica is healthy, and at most
+ * doubles. A replica that is catching up answers slowly, and one such probe must not keep its clients away.
  */
 function record(history: History, { roundTripMs, strikes }: MeasuredLink): void {
   if (strikes === 0) history.measurements += 1;

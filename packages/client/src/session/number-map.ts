@@ -44,7 +44,7 @@ export class NumberMap<T> {
     return this.get(key) !== undefined;
   }
 
-  /** The key must be new. */
+  /** Adds an entry. The map must not have the key yet. */
   add(key: number, value: T): void {
     if (this.size === this.#buckets.length) this.#grow();
     const entry = new Entry(key, value, this.#newest);
@@ -69,7 +69,7 @@ export class NumberMap<T> {
     else older.newer = newer;
     if (newer === null) this.#newest = older;
     else newer.older = older;
-    // A removed entry in the old generation must not keep later ones alive.
+    // Clear the pointers, so that a removed entry in V8's old generation does not keep newer ones alive.
     entry.chained = entry.older = entry.newer = null;
     this.size--;
     return entry.value;

@@ -46,7 +46,7 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
     case 'welcome':
       return onWelcome(state, link, message, nowMs);
     case 'view':
-      // A view change discards what the old primary had queued.
+      // On a new view, resend everything in flight, because a view change discards what the old primary had queued.
       if (state.links.learn(message.view, message.primary)) restartSending(state);
       if (message.successor !== undefined) state.links.expect(message.successor, nowMs);
       return;

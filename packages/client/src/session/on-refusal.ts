@@ -46,7 +46,8 @@ export function onDenied(
     return state.sender.loseWire();
   }
   request.onWire = 0;
-  // The session can shorten even a body that may have been admitted; see `dropDenied`.
+  // Pass `true` to resend the request without the denied calls, even if an earlier transmission may have been admitted.
+  // `dropDenied` explains why that is safe.
   const { failed, problem } = verdictOf(refusal, request.calls, !certainlyNotAdmitted(request), true);
   for (const call of failed) state.calls.fail(call, problem);
   state.flight.resendWithout(request, failed);
@@ -63,15 +64,16 @@ export function onRefused(
   const request = state.flight.requests.get(number);
   if (request !== undefined && request.onWire > 0) request.onWire--;
   const isInvalid = refusal.reason === 'invalid';
-  // A registration has no calls to fail. If it is invalid, it is tried again after a pause.
+  // A final refusal fails the request's calls. The exception is an invalid session registration, which has no request
+  // and no calls, and is retried after a pause.
   if (isFinal(refusal) && (request !== undefined || !isInvalid)) {
     if (request !== undefined) failRefused(state, link, request.calls, refusal, !certainlyNotAdmitted(request));
     if (!isInvalid) state.refusals.succeeded();
     state.flight.resendWanted = true;
     return;
   }
-  // On a full disk, stop insisting on filling this request number. Even an empty batch cannot be written, and reads
-  // would wait behind it.
+  // On a full disk, do not keep resending an emptied request just to use up its number. Even an empty batch cannot be
+  // written, and reads would wait behind it.
   if (request !== undefined && refusal.reason === 'disk-full') request.fillsGap = false;
   retryRefused(state, refusal, nowMs);
   failOnFullDisk(state, refusal, request, nowMs);

@@ -42,8 +42,8 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
   const request = reply.session === state.sender.session ? state.flight.requests.get(reply.number) : undefined;
   if (request === undefined) return;
   const isHalted = isHaltedReply(reply.body);
-  // Ignore a halted reply while an earlier request is unanswered, because that one may have calls that must run first.
-  // Both will be sent again.
+  // A reply is halted if not all of its request's calls have run. Ignore it while an earlier request is unanswered,
+  // because that one may have calls that must run first. Both will be sent again.
   if (isHalted && request !== state.flight.requests.first()) return;
   state.flight.forget(request);
   if (isHalted) takeBackAfter(state, request);
@@ -80,7 +80,8 @@ function settleCalls(
   calls.forEach((call, i) => {
     const outcome = outcomes[i] as Outcome;
     if (outcome.ok) return state.calls.settle(call, { type: 'outcome', outcome });
-    // Before protocol version 4 nothing is halted, and a mutation is sent again after the calls that have passed it.
+    // Report the rejection unless the call can be repeated. A mutation is repeated even if later calls have taken
+    // effect, which happens before protocol version 4, where the cluster does not hold them back.
     if (i < end && !(call.isMutation && mayRepeat(call, outcome)))
       return reject(state, link, call, rejection(outcome.error, outcome.position));
     if (again.push(call) === 1 && isCrowdedOut(outcome.error)) fitted = i;
@@ -110,8 +111,8 @@ function takeBackAfter({ flight, sender, calls }: SessionState, halted: Request)
 function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type: 'answer' }>, nowMs: number): void {
   const query = state.flight.queries.get(reply.query);
   if (query === undefined) return;
-  // Ignore the answer if the request before it has had no reply. That request may have been halted, and the answer
-  // would then lack its writes.
+  // Ignore the answer if the request before the query has had no reply. Some of that request's calls may not have run
+  // yet, and the answer would then lack their writes.
   if (state.flight.mayHalt && query.call.level.type === 'linearizable' && state.flight.requests.has(query.after))
     return;
   state.flight.queries.take(reply.query);
@@ -139,7 +140,10 @@ function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type:
   state.calls.settle(query.call, { type: 'answer', answer: answer.value.value, op: reply.op, staleForUs });
 }
 
-/** Calls that may have been admitted fail with an unknown outcome. The rest are sent again in a new session. */
+/**
+ * Handles the cluster's eviction of this session. Calls that may have been admitted fail with an unknown outcome. The
+ * rest are sent again in a new session.
+ */
 function onEvicted(state: SessionState, session: SessionNumber): void {
   if (session !== state.sender.session || session === noSession) return;
   const again: Call[] = [];

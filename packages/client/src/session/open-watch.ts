@@ -9,7 +9,7 @@ export interface Watch {
   /** The position of the last delivered batch. */
   reported: number;
   readonly isQuiet: boolean;
-  /** Changes of a position that is not complete. */
+  /** Received changes that are held back until the rest of their position's changes have arrived. */
   unfinished: WatchedChange[];
   /** Delivered batches that the consumer has not taken yet. */
   untaken: number;
@@ -31,8 +31,8 @@ export function complete(watch: Watch, through: number): readonly WatchedChange[
 }
 
 /**
- * The last complete position among changes that end within a position; null if they all share one. Many messages in a
- * row may end that way, and their changes must not pile up.
+ * For changes whose last position may be incomplete, returns the position before that one, or null if they all share
+ * it. Delivering up to there keeps changes from piling up when many messages in a row end in the middle of a position.
  */
 export function lastComplete(changes: readonly WatchedChange[]): number | null {
   const unfinished = changes.at(-1)?.position;

@@ -58,7 +58,10 @@ export class PendingCalls {
     this.queue.push(call);
   }
 
-  /** Releases an undecided command. With `query`, it becomes that linearizable query. */
+  /**
+   * Lets a function call be sent, now that its kind is known. With `query`, it is sent as that linearizable query
+   * instead of as a command.
+   */
   decide(id: CallId, query: Uint8Array | undefined): void {
     const call = this.#live.get(id);
     if (call?.isUndecided !== true) return;

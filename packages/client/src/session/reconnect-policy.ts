@@ -2,7 +2,7 @@ import { backoffMs, assert, epochOf, randomFloat, type RandomState, type Replica
 import { type MemberAddress, replicaUrl, type ServerMessage } from '@kimberlite/wire/client';
 import { type ClientTiming, endpointsMax } from './limits.ts';
 
-/** A second refused login within this time is final. */
+/** If the same token is refused twice within this time, the client stops trying it at other endpoints. */
 const refusalKeptMs = 30_000;
 
 type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
@@ -59,7 +59,7 @@ export class ReconnectPolicy {
   #lacksEndpoint = false;
   /** The epoch of the member list. */
   #epoch = 0;
-  /** Positions in the rotations over all routes, and over those that have worked before. */
+  /** Where `next` continues its round robin: over all routes, and over those that have worked before. */
   readonly #slots = { all: 0, reached: 0 };
   /** What `next` returned last. */
   #previous: Entry | undefined;
@@ -197,8 +197,8 @@ export class ReconnectPolicy {
   }
 
   /**
-   * True for a token's first refused login if there is another endpoint: one node may lack a new key, or have a wrong
-   * clock.
+   * Records a refused login, and returns whether to try the same token at another endpoint. That is allowed once,
+   * because a single node may lack a new key or have a wrong clock.
    */
   mayRetryLogin(credential: object, nowMs: number): boolean {
     const before = this.#refusedLogin;
@@ -247,7 +247,10 @@ export class ReconnectPolicy {
     return [...this.#entries, ...this.#members.map(({ replica }) => this.#forwardedRoute(replica, nowMs))];
   }
 
-  /** Undefined while a direct address is worth trying: it has not failed, or it worked until a moment ago. */
+  /**
+   * A route to the replica through another node. Undefined while a direct address is still worth trying: it has not
+   * failed, or it worked until a moment ago.
+   */
   #forwardedRoute(replica: ReplicaId, nowMs: number): Entry | undefined {
     const isPromising = ({ failures, wasReached, failingSinceMs }: Entry): boolean =>
       failures === 0 || (wasReached && nowMs - failingSinceMs < this.#timing.greetingTimeoutMs);
@@ -289,7 +292,9 @@ export class ReconnectPolicy {
     return (!isGiven || failures > 0) && !this.#members.some((member) => member.endpoint === endpoint);
   }
 
-  /** Undefined if the endpoint was evicted from the list while it was being dialled. */
+  /**
+   * The entry of an endpoint or forwarded route. Undefined if it was evicted from the list while it was being dialled.
+   */
   #find(endpoint: string): Entry | undefined {
     return this.#withRoutes().find((candidate) => candidate.endpoint === endpoint);
   }

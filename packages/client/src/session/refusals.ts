@@ -10,14 +10,17 @@ export const diskFullText = 'The disk of the primary is full. Free disk space to
 
 /** The cluster's latest refusal, and the pause before the client tries again. */
 export class Refusals {
-  /** Null after a success, or after a change of view or connection. */
+  /** The latest refusal. Null after a success, or after a change of view or connection. */
   last: Refusal | null = null;
   #pausedUntilMs = 0;
   /** Pauses since the last success. */
   #count = 0;
   /** When the current run of `disk-full` refusals began; null if there is none. */
   #diskFullSinceMs: number | null = null;
-  /** When the latest one arrived. The run expires, because a client that stops writing gets no more refusals. */
+  /**
+   * When the latest `disk-full` refusal arrived. The disk stops counting as full some time after that, because a client
+   * that no longer writes would never learn otherwise.
+   */
   #diskFullLastMs = 0;
   readonly #timing: ClientTiming;
   readonly #random: RandomState;

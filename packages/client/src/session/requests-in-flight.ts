@@ -5,7 +5,7 @@ import { bytesInFlightMax, type ClientTiming, queriesInFlightMax, replySharesInF
 import { NumberMap } from './number-map.ts';
 import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Sealer } from './request.ts';
 
-/** Slow replies are forgotten after this multiple of `deadLinkMs` without any. */
+/** The average reply time is forgotten once no reply has arrived for this many times `deadLinkMs`. */
 const keptPauses = 10;
 /**
  * A fraction of `silenceMs`. It limits how far one slow reply can raise the usual reply time, and how much of that time
@@ -19,11 +19,20 @@ export const noRequest = requestNumber(0);
 export class RequestsInFlight {
   readonly requests = new NumberMap<Request>();
   readonly queries = new NumberMap<QueryInFlight>();
-  /** A request or query is not on the active connection. The next pump resends those in order. */
+  /**
+   * Whether some request or query is not on the active connection. The session's next round of sending resends those in
+   * order.
+   */
   resendWanted = false;
-  /** The round trip of the active link. No reply comes sooner, even after a pause. */
+  /**
+   * The round trip of the active link. It is a lower bound on the expected reply time, even after the average has been
+   * forgotten.
+   */
   roundTripMs = 0;
-  /** Whether a request has had a mutation, so that replies may be halted. */
+  /**
+   * Whether any request has called a mutation. Only then can the cluster halt a request, that is, reply without having
+   * run all of its calls.
+   */
   mayHalt = false;
   /** The highest op that an outcome or answer has reflected. */
   seenOp = 0;
@@ -107,7 +116,8 @@ export class RequestsInFlight {
     if (call.level.type === 'linearizable') this.#lastIssued = noRequest;
     const query = new QueryInFlight(number, call, after, this.seenOp);
     this.queries.add(number, query);
-    // Prune here too, because a client that never writes does not call `isHeldBack`.
+    // Remove finished queries from the list here too, because a client that never writes does not call `isHeldBack`,
+    // which normally does that.
     if (call.isBarrier) this.#barriers = [...this.#barriers.filter((earlier) => this.queries.has(earlier)), number];
     return query;
   }
@@ -143,7 +153,10 @@ export class RequestsInFlight {
     );
   }
 
-  /** Forgets the oldest requests once all their calls are settled. That raises the floor, so the primary skips them. */
+  /**
+   * Forgets the oldest requests once all their calls are settled. That raises `floor()`, which tells the primary not to
+   * wait for their numbers.
+   */
   advance(): void {
     for (let request = this.requests.first(); request !== undefined; request = this.requests.first()) {
       if (request.calls.some((call) => !call.settled)) return;
@@ -184,8 +197,9 @@ export class RequestsInFlight {
   }
 
   /**
-   * The usual time of a reply. After a pause it is capped at first, and forgotten only later. Otherwise each burst of
-   * many clients would seem slow, and start with their status requests.
+   * The average reply time. After a short idle period it is capped, and only after a long one is it forgotten. If it
+   * were forgotten at once, the first replies of each burst would seem overdue, and many clients would send status
+   * requests.
    */
   #recentUsualMs(nowMs: number): number {
     const pauses = (nowMs - this.#repliedMs) / this.#timing.deadLinkMs;

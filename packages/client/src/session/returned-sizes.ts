@@ -7,15 +7,18 @@ import type { Call } from './call-records.ts';
 // For example, the first write that returns a row of some table is sent alone. If the rows turn out small, the next
 // requests hold 2, 4 and finally 32 such writes.
 
-/** The scale at which the write of one row is sent alone. A table starts here, and each reply halves it. */
+/**
+ * The first multiplier of `replyShare` for a table whose row sizes are unknown. It makes a write that returns one row
+ * go alone, and each reply halves it.
+ */
 const unknownScale = 32;
-/** Rows may be this many times larger than the recent ones. */
+/** Batches leave space for rows that are this many times larger than the recent ones. */
 const margin = 4;
-/** The part of a large result's scale that is left after the next reply. */
+/** After a large result has raised a table's multiplier, each later reply scales it down by this factor. */
 const fading = 0.98;
-/** Results in a reply of fewer bytes cannot raise a scale, and are not measured. */
+/** Replies smaller than this are not measured, because their rows are too small to raise a table's multiplier. */
 const measuredBytesMin = returnedBytesMax / unknownScale / margin;
-/** Tables remembered. Beyond it the longest unused one is forgotten. */
+/** The most tables whose row sizes are remembered. Beyond that, the least recently used is forgotten. */
 const tablesMax = 4096;
 
 const unknown = { caution: unknownScale, seen: 1 };

@@ -15,7 +15,10 @@ import type { Locate, Reroute } from './watch-types.ts';
 export type RouterInput = SessionInput | Locate;
 export type RouterOutput = SessionOutput | Reroute;
 
-/** How often one call is parked. It ends the loop if a cluster serves the probe, but keeps refusing the call. */
+/**
+ * How many times a call may be set aside and retried after `TenantMoved`. The limit ends the loop if a cluster claims
+ * to serve the tenant, but keeps refusing the call.
+ */
 const parkingsMax = 8;
 /** The pause between two probes of a cluster, as a share of the search's duration so far, and its limit. */
 const pauseShare = 0.125;
@@ -44,7 +47,10 @@ const overtaken: CallFailure = {
 
 const hasTls = (endpoint: string): boolean => endpoint.startsWith('wss:');
 
-/** Whether an earlier write that ran after this result would be out of order. */
+/**
+ * Whether this result rules out retrying an earlier write, which would then take effect out of order. It does if the
+ * call is a write or a linearizable read that ran, or may have.
+ */
 const fixesOrder = (call: Call, result: CallResult): boolean =>
   result.type === 'failure'
     ? result.failure.outcome === 'unknown' || result.failure.position !== undefined
@@ -145,7 +151,10 @@ export class Router {
     this.#searches.set(tenantId, { startedMs: this.#nowMs, dueMs: new Map([[this.sessionOf(tenantId), 0]]) });
   }
 
-  /** Returns true if the caller does not get this result. It runs within a session's step, so it only takes notes. */
+  /**
+   * Sees each call's result first, and returns true to withhold it from the caller. It runs in the middle of a
+   * session's step, so it only records what the router must do afterwards.
+   */
   #intercept(session: Session, call: Call, result: CallResult, isOldest: boolean): boolean {
     const { id, tenantId } = call;
     if (id < 0) {
@@ -225,7 +234,10 @@ export class Router {
     }
   }
 
-  /** Parks the calls of new searches that need no outcome from their cluster, in one pass for all of them. */
+  /**
+   * For each tenant whose search has just begun, sets aside the calls that can simply be sent again elsewhere. Writes
+   * that were already sent must wait for their outcomes. One pass covers all these tenants.
+   */
   #begin(): void {
     const begun = new Map<number, Call[]>();
     for (const [tenantId, search] of this.#searches) {
@@ -253,8 +265,9 @@ export class Router {
     for (const each of this.#sessions.all) each.isSpare = each !== serving;
     if (result.type !== 'answer' || session === this.sessionOf(tenantId)) return;
     this.routes.set(tenantId, session);
-    // A cluster that can move tenants has at least this version, so record it in the home session. All calls are
-    // encoded for that session's version, and it may now send too few calls to ever ask for the version.
+    // Tell the home session that the protocol version is at least `definitionsVersion`, as on any cluster that can move
+    // tenants. All calls are encoded for that session's version, and with its tenant gone, it may send too few calls to
+    // ever ask for the version itself.
     this.home.state.version.learn(definitionsVersion);
     const { endpoints } = session.look();
     const message = `tenant ${tenantId} has moved to ${endpoints}`;

@@ -16,8 +16,8 @@ export const queryMessage = (session: SessionNumber, { query, after, call }: Que
 });
 
 /**
- * `recalled`: earlier reads must go to the primary first. `sent`: the call has gone to a backup. `wait`: it stays
- * queued, with all later calls.
+ * Where the next call goes. `primary`: to the primary, as usual. `recalled`: earlier reads must go to the primary
+ * first. `sent`: the call has gone to a backup. `wait`: it stays queued, with all later calls.
  */
 export type Route = 'primary' | 'recalled' | 'sent' | 'wait';
 
@@ -55,7 +55,10 @@ export class Sender {
     this.#resendMs = resendMs;
   }
 
-  /** Returns false for a repeated reply, or one for an evicted session. */
+  /**
+   * Adopts the session number that the cluster has assigned. Returns false for a repeated reply, or one for an evicted
+   * session.
+   */
   registered(session: SessionNumber): boolean {
     if (this.session !== noSession || session <= this.#lastSession) return false;
     this.session = session;

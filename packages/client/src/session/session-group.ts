@@ -1,6 +1,9 @@
 import type { ConnectionNumber } from './session-types.ts';
 
-/** The connection numbers of one session. At a dial per millisecond, they last for decades. */
+/**
+ * The size of the range of connection numbers that each session gets. At one dial per millisecond, it lasts for
+ * decades.
+ */
 export const connectionSpan: number = 2 ** 40;
 
 interface Member<Input, Output> {

@@ -19,7 +19,7 @@ class ReadTimes {
   /** Infinity until a period has ended. */
   medianMs = Infinity;
   lowestMedianMs = Infinity;
-  /** The time in the best of the periods, or 0 until there are enough. */
+  /** The lowest average read time among the recent periods, or 0 until there are enough periods. */
   leastMs = 0;
   #periodsMs: readonly number[] = [];
   #period: { readonly endsMs: number; sum: number; squares: number } | null = null;
@@ -55,14 +55,19 @@ export class SlowBackups {
   #timed: { readonly call: Call; readonly sentMs: number; readonly times: ReadTimes } | null = null;
   readonly #found = new Map<ReplicaId | null, { readMs: number; count: number; untilMs: number }>();
 
-  /** `link` is null for the primary. */
+  /**
+   * Starts timing a read, unless another is being timed. `link` is the backup's connection, or null for the primary.
+   */
   sent(call: Call, link: MeasuredLink | null, sentMs: number): void {
     if (this.#timed !== null) return;
     if (link !== null && link !== this.#backup?.link) this.#backup = { link, times: new ReadTimes() };
     this.#timed = { call, sentMs, times: (link && this.#backup?.times) ?? this.#primary };
   }
 
-  /** Call it at the end of each step. */
+  /**
+   * Records the timed read's duration if it has ended, and checks whether the backup is slow. Call it at the end of
+   * each step of the session.
+   */
   stepped(nowMs: number): void {
     const timed = this.#timed;
     if (timed?.call.settled !== true) return;

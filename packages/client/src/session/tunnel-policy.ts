@@ -1,7 +1,8 @@
 import type { ReplicaId } from '@kimberlite/base';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 
-// A page has its site's one address, so browser bundles get `browser-tunnel-policy.ts` (`browser` in package.json).
+// Browser bundles replace this file with `browser-tunnel-policy.ts` (`browser` in package.json), because a page
+// connects through its site's one address and has no tunnels to choose from.
 
 interface Given {
   readonly endpoint: string;

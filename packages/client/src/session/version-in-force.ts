@@ -1,21 +1,24 @@
 import { backoffMs, protocolVersionOldest } from '@kimberlite/base';
 import { definitionsVersion } from './feature-versions.ts';
 
-/** Calls after which a status request is worth its cost. A client that makes fewer never asks. */
+/**
+ * A client asks for the cluster's protocol version only after this many calls. For fewer, the shorter encodings would
+ * not repay the status request.
+ */
 const callsBeforeAsking = 8;
 /** The pause after the first request. It doubles up to about a minute while a cluster is partly upgraded. */
 const askAgainMs = 1_000;
 const askDoublingsMax = 6;
 
 /**
- * A lower bound on the cluster's protocol version. A connection's negotiated version gives none, because other replicas
- * may be older. The version in force never falls, so any replica's status does.
+ * A lower bound on the protocol version that is in force in the cluster. Any replica's status gives such a bound,
+ * because that version never falls. A connection's negotiated version does not, because other replicas may be older.
  */
 export class VersionInForce {
   known: number = protocolVersionOldest;
   /**
-   * Whether calls may carry `types`. The handshake already sets this: the short encodings can wait for a status, but
-   * even the first typed call must be checked.
+   * Whether calls may carry `types`. Unlike `known`, this is set from the handshake: shorter encodings can wait for a
+   * status reply, but even the first call of a typed table must have its types checked.
    */
   acceptsTypes = false;
 
@@ -46,7 +49,10 @@ export class VersionRequests {
     this.#calls++;
   }
 
-  /** Whether to request the status now, on a connection of this version. True counts as a request. */
+  /**
+   * Whether to send a status request now, on a connection with the `negotiated` version. If it returns true, it assumes
+   * that the caller sends one.
+   */
   shouldAsk({ known }: VersionInForce, negotiated: number, nowMs: number): boolean {
     if (known >= Math.min(negotiated, definitionsVersion)) return false;
     if (this.#calls - this.#callsWhenAsked < callsBeforeAsking || nowMs < this.#nextAskMs) return false;

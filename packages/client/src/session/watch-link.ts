@@ -14,7 +14,7 @@ export class WatchLink extends MeasuredLink {
   declare leaveFor?: string;
   /** The tenants whose watches were handed over from this connection. */
   readonly left = new Set<number>();
-  /** The other connections that were dialled because it is silent. */
+  /** How many other connections have been dialled since this one fell silent. */
   probes = 0;
   /** When it was pinged, or infinity if a frame has arrived since. */
   #pingedMs = Infinity;
@@ -29,8 +29,9 @@ export class WatchLink extends MeasuredLink {
   }
 
   /**
-   * Pings after half of `timeoutMs` without a frame. Returns whether the wait for the answer justifies a probe: the
-   * first after a further quarter, or later on a slow network, and another each time the wait has doubled.
+   * Sends a ping after half of `timeoutMs` without a frame. Returns true if the ping has gone unanswered for long
+   * enough to dial another node: first after a quarter of `timeoutMs`, or longer on a slow network, and again each time
+   * the wait has doubled.
    */
   ping(timeoutMs: number, nowMs: number): boolean {
     if (this.#pingedMs > nowMs && nowMs - this.receivedMs >= timeoutMs / 2) {

@@ -14,11 +14,15 @@ interface LiveQuery {
   isUnsupported: boolean;
 }
 
-/** The live queries of one tenant that its writes wait for, or those that may lag. */
+/**
+ * A group of live queries that the node updates together, in rounds. A tenant can have two: the queries that the
+ * client's writes wait for, and those with `mayLag`.
+ */
 interface LiveSet {
   readonly tenantId: number;
   /**
-   * The tenant id, negated for the set that may lag. A write looks for its tenant's id, and so never finds that one.
+   * The set's key in `#sets`: the tenant id, negated for the `mayLag` set. A write looks up its tenant's id, and so
+   * never waits for that set.
    */
   readonly key: number;
   /** Identifies it to the node. */
@@ -30,12 +34,15 @@ interface LiveSet {
    * Later rounds must be at this position or after it. It covers earlier rounds, first reads and the client's writes.
    */
   floor: number;
-  /** The position of the client's latest write, and of the latest that was released without waiting for its round. */
+  /**
+   * `written` is the position of the client's latest write. `late` is that of the latest write that gave up waiting for
+   * the live queries to include it.
+   */
   written: number;
   late: number;
   /** The position of the round that was requested on this connection. */
   asked: number;
-  /** Rounds since the last grant of credit. */
+  /** The rounds received since the client last granted the node credit to send more. */
   taken: number;
   /** The position of the latest round that has ended on this connection, until it is delivered. */
   ended: number | null;
@@ -70,7 +77,7 @@ export class LiveSets {
   readonly #send: (message: ClientMessage) => void;
   readonly #emit: (output: WatchOutput) => void;
   #isConnected = false;
-  /** Whether the latest connection has rounds. */
+  /** Whether the node of the latest connection is new enough to update live queries in rounds. */
   #hasRounds = true;
 
   constructor(send: (message: ClientMessage) => void, emit: (output: WatchOutput) => void) {

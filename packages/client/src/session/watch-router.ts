@@ -23,7 +23,8 @@ export class WatchRouter {
     this.#options = options;
     this.#router = router;
     this.#dialect = dialect;
-    // The first cluster gets the first connection numbers, as in the router.
+    // Create the first cluster's session now, so that it gets the lowest connection numbers, as in `Router`. `Sockets`
+    // recognises that cluster by them.
     this.sessionOf();
   }
 

@@ -29,8 +29,8 @@ const movingText = 'the tenant is moving';
 /** The longest interval between health checks. A replica that is cut off sends its watchers elsewhere sooner. */
 const checkMs = 4_000;
 /**
- * Live queries stay on a healthy replica for this long. Many clients connect together, and all replicas then seem far
- * away.
+ * Live queries stay on a healthy replica for this long before the client looks for a nearer one. When many clients
+ * connect at once, the load makes every replica seem far away.
  */
 const settleMs = 30_000;
 /** How often the handshake timeout doubles. */
@@ -58,7 +58,10 @@ export class Watches {
   #outbox: ClientMessage[] = [];
   #link: Link | null = null;
   readonly #nearest: Nearest<Link>;
-  /** Where the watches were when the last one ended. The next one starts there, which saves another search. */
+  /**
+   * The endpoint in use when the last watch ended. The next watch connects there, which saves another search for the
+   * nearest replica.
+   */
   #lastEndpoint: string | undefined;
   readonly #stalls = new StallDetector(5 * idleTickMs);
   #nextNumber: number;
@@ -268,7 +271,7 @@ export class Watches {
     if (lacksMembers) this.#askedMs = nowMs;
     if (lacksMembers || quietMs >= timeoutMs) this.#outbox.push(...link.askStatus(nowMs));
     if (!this.#options.nearest) return;
-    // Only a tick finds silence, because it comes after the sockets were read.
+    // Check for silence only on a tick. A tick comes after the sockets were read, so no frame can be waiting unread.
     if (isTick && link.version >= clientPingsVersion && link.ping(timeoutMs, nowMs)) this.#probe(link, nowMs);
     if (link.probes > 0) this.#leaveIfLost(link, nowMs);
     // Do not look for a nearer replica while live queries are loading. Their work makes this one seem far away, and a
@@ -276,7 +279,10 @@ export class Watches {
     else if (!this.#live.isLoading) this.#moveNearer(link, nowMs);
   }
 
-  /** Dials another node beside a silent one, unless one has answered. */
+  /**
+   * While the current node is silent, dials another as a possible replacement, unless such a probe has connected
+   * already.
+   */
   #probe(link: Link, nowMs: number): void {
     const policy = this.#policy;
     const attempt = link.probes++;
@@ -292,8 +298,8 @@ export class Watches {
   }
 
   /**
-   * Moves to the probed node, but only if it has lost a peer too. Otherwise the silence may be due to a slow network,
-   * and a large message would have to start over.
+   * Leaves the silent node for the probed one, but only if the probed node reports that it has lost contact with a peer
+   * too. Without that evidence, the silence may be a large message on a slow network, which a move would restart.
    */
   #leaveIfLost(link: Link, nowMs: number): void {
     const { probe } = this.#nearest;
@@ -356,7 +362,8 @@ export class Watches {
     this.#link = null;
     this.#outbox = [];
     this.#live.disconnected();
-    // The next replica sends an incomplete position again from its start.
+    // Discard the changes of a position that was only partly received, because the next replica sends that position
+    // from its start.
     for (const watch of this.#watches.values()) watch.unfinished = [];
   }
 
@@ -421,7 +428,8 @@ export class Watches {
         return this.#live.onResult(message.watch, answer.value);
       }
       case 'live-round':
-        // A live query that this replica has ended is no longer part of its rounds.
+        // Ignore the round if this replica has ended a watch or live query and is about to be left. The round would not
+        // cover that query.
         if (link.leaveFor === undefined) this.#live.onRound(message.set, message.position);
         return;
       case 'watch-ended':
@@ -479,8 +487,8 @@ export class Watches {
   }
 
   /**
-   * Reports progress without changes. Credit does not limit such reports, so none is made while the consumer has
-   * batches left.
+   * Delivers an empty batch to report that the watch's position has advanced. Flow control does not limit these
+   * batches, so none is added while the consumer still has others to take.
    */
   #reportProgress(number: WatchId, watch: Watch): void {
     if (!watch.isQuiet && watch.untaken === 0 && watch.through > watch.reported) this.#deliver(number, watch, none);
@@ -502,7 +510,8 @@ export class Watches {
     const watch = this.#watches.get(ended.watch);
     const tenantId = this.#tenantOf(ended.watch);
     if ((watch ?? tenantId) === undefined) return;
-    // Only a router sets `firstConnection`. Without one, the watch fails with the node's message.
+    // If the tenant has moved, ask the router to find it. `firstConnection` is set only if there is a router; without
+    // one, the watch fails with the node's message.
     if (ended.reason === 'moved' && tenantId && this.#options.firstConnection)
       return void this.#outputs.push({ type: 'locate', tenantId });
     if (ended.reason === 'denied') return this.#fail(ended.watch, permissionDenied(ended));
@@ -538,14 +547,18 @@ export class Watches {
   }
 
   #fail(watch: WatchId, why: CallFailure): void {
-    // The failure comes first, because removing a live query can deliver a round that waited for it.
+    // Report the failure before removing the live query, because removing it can deliver a round that was waiting for
+    // it.
     this.#outputs.push({ type: 'watch-failed', watch, failure: why });
     this.#watches.delete(watch);
     this.#live.delete(watch);
   }
 }
 
-/** `oldest` is the position that a new watch can start from, if known. */
+/**
+ * The failure of a watch that cannot continue without a gap. `oldest` is the position that a new watch can start from,
+ * if known.
+ */
 export const resync = (why: string, oldest: number | null): CallFailure => ({
   ...failure(
     'Resync',

@@ -12,7 +12,10 @@ export type WatchId = number;
 export interface WatchSessionOptions
   extends Pick<SessionOptions, 'credentials' | 'firstConnection' | 'isDialQueued' | 'nearest' | 'requiresTls'> {
   readonly endpoints: readonly string[];
-  /** Must differ from the id used for calls, because a node replies to each id on one connection. */
+  /**
+   * The client id for watches. It must differ from the id used for calls, because a node replies to each id on only one
+   * connection.
+   */
   readonly client: ClientId;
   readonly codec: ClientCodec;
   readonly random: RandomState;
@@ -62,7 +65,7 @@ export type WatchInput =
   | {
       readonly type: 'watch';
       readonly watch: WatchId;
-      /** The tenant that a router follows to another cluster. */
+      /** The watch's tenant. If that moves to another cluster, a `WatchRouter` continues the watch there. */
       readonly tenantId?: number | undefined;
       readonly body: Uint8Array;
       readonly after: number;
@@ -104,7 +107,7 @@ export type WatchInput =
 /** An action or result for the caller of {@link WatchSession.step} to handle. */
 export type WatchOutput =
   | Extract<SessionOutput, { readonly type: 'connect' | 'disconnect' | 'send' }>
-  /** Only with a router. */
+  /** Asks the router to find a tenant that has moved. A session without a router never emits it. */
   | Locate
   /** All new changes up to position `through`. An empty list reports progress. */
   | {
@@ -112,7 +115,10 @@ export type WatchOutput =
       readonly watch: WatchId;
       readonly changes: readonly WatchedChange[];
       readonly through: number;
-      /** Only for a quiet watch: its table's definition may have changed. This is not a batch, and needs no `taken`. */
+      /**
+       * Set if the table's definition may have changed. Only a watch with `isQuiet` gets this output, which is not a
+       * batch and needs no `taken`.
+       */
       readonly isAltered?: true;
     }
   /**

@@ -42,7 +42,7 @@ export function requestStatus(
       onOpen: () => {
         const client = randomClientId();
         const hello = { type: 'hello', protocolVersion, protocolVersionOldest, client, cluster: null } as const;
-        // Like the hello, a status request is understood before a version is negotiated.
+        // Send the status request together with the hello. A node understands both before a version is negotiated.
         socket.send(codec.encodeClientFrame([{ ...hello, ...credential.reveal() }, { type: 'status' }]));
       },
       onFrame: (frame) => {

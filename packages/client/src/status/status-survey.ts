@@ -20,7 +20,10 @@ export interface Survey {
 type Attempt = (signal: AbortSignal) => Promise<Row | string>;
 type Wanted = Pick<StatusRow, 'cluster' | 'replica'>;
 
-/** How long an attempt runs alone. An address in another network, or a node that hangs, never answers. */
+/**
+ * How long one attempt to reach a node runs before the next starts beside it. Waiting for it to fail would be slow,
+ * because an address in another network, or a node that hangs, never answers.
+ */
 const headStartMs = 250;
 /** Dials per attempt at an address that may be a balancer, which can pick nodes that are down or cut off. */
 const balancerDialsMax = replicasMax;
@@ -42,7 +45,8 @@ export async function survey(
   const gateways = answered.filter((row) => row.cluster === cluster);
   const rows = [...gateways];
   const troubles = new Map<number, string>();
-  // A row may name members that the earlier rows did not. Each round settles at least one replica.
+  // Repeat until every member has been asked, because a new row may name members that earlier rows did not. The loop
+  // ends, since each round gives at least one replica a row or a reason for having none.
   for (;;) {
     const members = new Set(rows.flatMap((row) => row.members.map(({ replica }) => replica)));
     const missing = [...members].filter(
@@ -60,7 +64,10 @@ export async function survey(
   }
 }
 
-/** The ways to get a row. */
+/**
+ * Builds the attempts to fetch a replica's status row: at a given endpoint, at an advertised address, or through
+ * another node.
+ */
 class RowFinder {
   private readonly ask: (url: string, signal: AbortSignal) => Promise<StatusAnswer>;
   private readonly requiresTls: boolean;

@@ -5,14 +5,14 @@ import { inBackground } from './timers.ts';
 /** Certificates in PEM format. */
 export type Authorities = string | Uint8Array | readonly (string | Uint8Array)[];
 
-/** Dials reuse a result for this long, so that a burst of them calls the function once. */
+/** The result of the `tls.ca` function is reused for this long, so that a burst of dials calls it only once. */
 const reuseMs = 1000;
 /** How long a dial waits for a slow function before it uses the previous result. */
 const waitMs = 100;
-/** Time allowed for one call. */
+/** The timeout of one call of the `tls.ca` function. */
 const callTimeoutMs = 10_000;
 
-/** Returns the PEM text, or what the value is instead. */
+/** Returns the certificates as one PEM text, or a description of why the value is not valid. */
 export function parseAuthorities(value: unknown): Result<string, string> {
   const texts = [value].flat().map((pem) => (ArrayBuffer.isView(pem) ? new TextDecoder().decode(pem) : String(pem)));
   const isPem = texts.length > 0 && texts.every((text) => /-----BEGIN (\w+ )?CERTIFICATE-----/.test(text));

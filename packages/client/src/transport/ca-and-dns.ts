@@ -22,7 +22,10 @@ export function trusting(
   return [(endpoint, listener) => dial(endpoint, listener, parsed?.value)];
 }
 
-/** Returns a function that gives the part of a wait that is excused by DNS, up to `lookupWaitMaxMs` in all. */
+/**
+ * Returns a function that says how much of a wait does not count towards the connect timeout, because a DNS lookup is
+ * still running. It allows up to `lookupWaitMaxMs` in all.
+ */
 export function dnsAllowance(
   { awaitsDns }: Platform,
   endpoints: readonly string[],
@@ -35,7 +38,10 @@ export function dnsAllowance(
   };
 }
 
-/** Completes a session's reasons why no endpoint has answered. */
+/**
+ * Adds what a session cannot see, a failing `tls.ca` function or an unfinished DNS lookup, to its reasons why no
+ * endpoint has answered.
+ */
 export function withLocalTroubles(
   troubles: readonly string[],
   { platform, authorities }: { readonly platform: Platform; readonly authorities?: ChangingAuthorities | undefined },

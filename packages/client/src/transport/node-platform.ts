@@ -23,7 +23,7 @@ let lastTrusted: { readonly ca: string; readonly context: SecureContext } | unde
 
 const refusalLengthMax = 500;
 
-/** A node that refuses a client gives the reason on the first line of its response. */
+/** Describes a refused WebSocket upgrade. The node gives its reason on the first line of the response. */
 function refusalOf(statusCode: number | undefined, text: string): string {
   const [why = ''] = text.split(/[\r\n]/, 1);
   return `HTTP ${statusCode ?? 'error'}${why === '' ? '' : `: ${why.slice(0, refusalLengthMax)}`}`;
@@ -61,7 +61,7 @@ function createResolver(): NameResolver {
 export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<string, string>): Platform {
   const resolver = createResolver();
   const silent = new SilentAddresses(() => performance.now());
-  // Parsing the CA for every dial would be a large part of a handshake's cost.
+  // Cache the TLS context, because parsing the CA for every dial would be a large part of a handshake's cost.
   let trusted = lastTrusted;
   const contextOf = (ca: string): SecureContext => {
     if (trusted?.ca !== ca)

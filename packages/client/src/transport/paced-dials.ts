@@ -1,8 +1,11 @@
 import type { Platform, Socket } from './socket.ts';
 
-/** Unfinished TLS dials of this process, per endpoint. */
+/** The most TLS handshakes that this process runs at once for each endpoint. */
 const handshakesMax = 32;
-/** An endpoint that has completed no handshake for this long may be down. */
+/**
+ * Queued dials get extra time only while their endpoint has completed a handshake within this long. If it has not, it
+ * may be down.
+ */
 const progressMs = 1_000;
 
 interface Queue {

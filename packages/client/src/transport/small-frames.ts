@@ -23,7 +23,7 @@ export function smallFrame(payload: Uint8Array, isMasked: boolean): Buffer {
   return frame;
 }
 
-/** The offset of the payload if the chunk is exactly one such frame, and otherwise -1. */
+/** The offset of the payload if the chunk is exactly one frame as `smallFrame` writes it, and otherwise -1. */
 function payloadAt(chunk: Buffer, isMasked: boolean): number {
   if (chunk.length < 8 || chunk[0] !== finalBinary) return -1;
   // Clear the expected mask bit. A wrong one makes `length` at least 128, which is refused below.
@@ -35,8 +35,8 @@ function payloadAt(chunk: Buffer, isMasked: boolean): number {
 }
 
 /**
- * The parser of a WebSocket, which ws does not document. If a later version lacks one of these fields, it parses every
- * chunk.
+ * The undocumented fields of the frame parser in `ws`. If a later version of `ws` lacks one of them, the shortcut is
+ * not taken, and `ws` parses every chunk itself.
  */
 interface Receiver {
   write(chunk: Buffer): boolean;
@@ -62,7 +62,10 @@ interface OpenWebSocket {
   emit(event: 'message', data: Buffer, isBinary: boolean): unknown;
 }
 
-/** Makes an open WebSocket emit such frames without running its parser. Its events stay the same. */
+/**
+ * Makes an open WebSocket skip the parser of `ws` for a chunk that is exactly one small binary frame. It emits the same
+ * events either way.
+ */
 export function receiveSmallFrames(socket: OpenWebSocket): void {
   const receiver = (socket as { readonly _receiver?: Receiver | null })._receiver;
   const isMasked = receiver?._isServer;

@@ -19,7 +19,10 @@ export interface SocketListener {
 
 /** What the SDK needs from Node or the browser. */
 export interface Platform extends BackupReadsOption {
-  /** The caller sets the timeout and closes the socket. `ca` holds the trusted authorities in PEM format. */
+  /**
+   * Opens a WebSocket. It has no timeout, so the caller must set one and close the socket. `ca` holds the trusted
+   * authorities in PEM format.
+   */
   readonly dial: (endpoint: string, listener: SocketListener, ca?: string) => Socket;
   /** Whether dials of this endpoint are stalled on a slow DNS lookup. A browser does not reveal that. */
   readonly awaitsDns: (endpoint: string) => boolean;

@@ -14,7 +14,9 @@ export class Sockets {
   readonly #open = new Map<ConnectionNumber, Socket>();
   readonly #closing = new Set<Promise<void>>();
 
-  /** `movedPlatform` dials every cluster but the first. */
+  /**
+   * `movedPlatform` dials the clusters that tenants have moved to, and `platform` the one that the client was given.
+   */
   constructor(platform: Platform, report: (input: SocketInput) => void, movedPlatform: Platform = platform) {
     this.#movedPlatform = movedPlatform;
     this.#platform = platform;

@@ -1,6 +1,6 @@
 export type Timer = ReturnType<typeof setTimeout>;
 
-/** A timer with a longer delay fires at once. */
+/** The longest delay that `setTimeout` supports. A timer with a longer one fires at once. */
 export const timerMsMax = 2 ** 31 - 1;
 
 /** Sets a timer that does not keep the process alive. */

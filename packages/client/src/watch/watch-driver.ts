@@ -19,11 +19,11 @@ export interface WatchListener {
 /** Receives the events of one live query. */
 export interface LiveListener {
   /**
-   * Takes the result of a round, or null if other live queries have advanced before its first one. It must run no code
-   * of the application, and returns a function that does.
+   * Stores a new result, or null if the other live queries have advanced before this one has its first. It must not
+   * call the application's listeners, but returns a function that does.
    */
   readonly show: (result: LiveAnswer | null, position: number) => () => void;
-  /** The node is too old for rounds. */
+  /** Called if the node is too old to run this live query. */
   readonly unsupported: () => void;
   readonly failed: (why: CallFailure) => void;
 }
@@ -38,11 +38,15 @@ export class WatchDriver {
   readonly #listeners = new Map<WatchId, WatchListener>();
   readonly #live = new Map<WatchId, LiveListener>();
   /**
-   * The live queries that no round has reached yet, with their tenant ids. Those of queries that may lag are negated.
+   * The live queries that have not been part of a round yet, each with its tenant id. The id is negated for a query
+   * with `mayLag`.
    */
   readonly #joining = new Map<WatchId, number>();
   readonly #report: Report;
-  /** The outputs that run code of the application, in order. That code may cause further ones. */
+  /**
+   * The queued session outputs whose handling calls the application's listeners. They are handled one at a time,
+   * because a listener may cause further outputs.
+   */
   #events: WatchOutput[] = [];
   #nextWatch = 1;
   readonly #ticker: Ticker;

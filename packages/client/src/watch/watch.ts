@@ -193,7 +193,10 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
     this.opened = { driver, id: driver.open(body, after, listener, tenantId) };
   }
 
-  /** A change that cannot be shown ends the watch, after the changes of earlier positions. */
+  /**
+   * Converts received changes and queues them as a batch. If one cannot be converted, the watch fails after yielding
+   * the changes of earlier positions.
+   */
   private receive(changes: readonly WatchedChange[], position: number): void {
     const shown: Item[] = [];
     try {
@@ -223,7 +226,9 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
   }
 }
 
-/** Null if the client was closed, which ends a watch without an error. */
+/**
+ * Converts an error to the failure that ends a watch. Null if the client was closed, which ends it without an error.
+ */
 function failureOf(error: unknown): CallFailure | null {
   if (!(error instanceof KimberliteError)) return failure('ProtocolError', 'not-applied', String(error));
   const { code, message, retryable, outcome, details } = error;

@@ -2,15 +2,18 @@ import type { Caller, ClientId } from '@kimberlite/base';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire/client';
 
 /**
- * For whom a node makes a call. Without a `token` and a `caller`, it is unrestricted where the serving node allows
- * that.
+ * On whose behalf a node makes a call. A sender with neither a `token` nor a `caller` has full access, if the serving
+ * node allows that.
  */
 export interface Sender {
-  /** The serving node verifies it. */
+  /** The caller's token, which the serving node verifies. */
   readonly token?: string | undefined;
   /** A visitor, or the caller of an action or a route. The serving node trusts this identity without verifying it. */
   readonly caller?: Caller | undefined;
-  /** Identifies a sender without a subject for fair scheduling. */
+  /**
+   * Where the call came from, usually a network address. Fair scheduling uses it to tell apart senders that have no
+   * token subject.
+   */
   readonly address: string;
   /** Whether the request came over TLS. If so, it is forwarded only over TLS. */
   readonly isEncrypted: boolean;
@@ -33,7 +36,7 @@ export type DeliveryEnd =
   | { readonly type: 'unsent' | 'lost'; readonly why: string };
 
 /**
- * Returns a function that gives the delivery up. `ended` is called at most once: never after that, and never before the
- * return.
+ * Sends one transmission, and returns a function that cancels it. `ended` is called at most once, never synchronously,
+ * and never after the cancellation.
  */
 export type Deliver = (delivery: Delivery, ended: (end: DeliveryEnd) => void) => () => void;

@@ -36,7 +36,7 @@ export interface Call {
 /** A session in the replicas' table. One flight at a time uses it, so it has at most one request in flight. */
 export interface Session {
   readonly client: ClientId;
-  /** 0 until it is registered. */
+  /** The session number that the cluster has assigned, or 0 until the session is registered. */
   number: number;
   lastRequest: number;
 }
@@ -48,10 +48,13 @@ function end(call: Call, result: CallResult): void {
   call.settle = null;
 }
 
-/** One query, or commands of one sender that run in order. It depends on no other flight. */
+/**
+ * A unit of work that a node sends to a replica on a caller's behalf, and retries until it ends: one query, or commands
+ * of one sender that run in order. Flights are independent of each other.
+ */
 export class Flight {
   readonly sender: Sender;
-  /** Null for commands. */
+  /** The query's consistency level, or null for a flight of commands. */
   readonly level: Level | null;
   /** The session that it is sent in. A query's session is never registered with the cluster. */
   session: Session;
@@ -65,7 +68,10 @@ export class Flight {
   obstacle: Refusal | string | null = null;
   /** Whether the next transmission goes to this node's replica, whatever its role. */
   readsHere: boolean;
-  /** Set while the request may have been admitted. Its number and body must not change then. */
+  /**
+   * The current request, kept for as long as the cluster may have admitted it. It must be resent with the same number
+   * and body.
+   */
   private request: { readonly calls: Call[]; readonly message: Delivery['message']; wasLost: boolean } | null = null;
   private callsMax: number = commandsPerRequestMax;
 
@@ -115,7 +121,7 @@ export class Flight {
     if (this.request?.wasLost === false) this.request = null;
   }
 
-  /** The outcome becomes `unknown` for the calls that may have been admitted. */
+  /** Fails these calls with `problem`. The outcome becomes `unknown` for those that the cluster may have admitted. */
   fail(calls: readonly Call[], problem: CallFailure): void {
     const sent = new Set(this.request?.calls);
     for (const call of calls) end(call, { type: 'failure', failure: withOutcome(problem, sent.has(call)) });
@@ -131,7 +137,10 @@ export class Flight {
     return this.request !== null;
   }
 
-  /** Returns whether the refusal has ended calls. The others can then be sent at once. */
+  /**
+   * Handles a refusal. If it is final, fails the calls that it concerns and returns true; the remaining calls can then
+   * be sent at once.
+   */
   refused(refusal: Refusal): boolean {
     const calls = this.request?.calls ?? this.calls;
     this.notAdmitted();
@@ -154,8 +163,8 @@ export class Flight {
   }
 
   /**
-   * The calls at the end that did not fit into their op stay pending. No later one has taken effect, so they keep their
-   * order.
+   * Settles the calls from a reply's outcomes. Calls at the end that did not fit into their op stay pending, to be
+   * resent. That keeps their order, because no later call has taken effect.
    */
   committed(body: Uint8Array): void {
     const calls = this.request?.calls ?? [];

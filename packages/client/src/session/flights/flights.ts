@@ -29,11 +29,11 @@ export interface FlightsOptions {
   /** Whether this node's replica has applied the op and the position. */
   readonly hasApplied: (op: number, position: number) => boolean;
   readonly deliverTo: (replica: ReplicaId) => Deliver;
-  /** Never returns an id twice, also after a restart. */
+  /** Creates a client id. It never returns the same one twice, even across restarts. */
   readonly newClient: () => ClientId;
   readonly hasher: Hasher;
   readonly nowMs: () => number;
-  /** With 0, the work runs at the end of this event-loop iteration. */
+  /** Runs `work` after a delay. With 0, it runs at the end of this event-loop iteration. */
   readonly after: (delayMs: number, work: () => void) => void;
 }
 
@@ -41,7 +41,10 @@ export interface FlightsOptions {
 const tickMs = 10;
 /** The longest pause between two transmissions: while there is no primary, and while it is busy. */
 const pauseMsMax = { searching: 100, busy: 1_000 } as const;
-/** A request normally ends with a reply, its link or its view. It is sent again after this long in case it does not. */
+/**
+ * A request that is still unanswered after this long is sent again. It is a safety net: normally a reply, a closed link
+ * or a view change ends the wait sooner.
+ */
 const resendMs = 10_000;
 
 /** The timeout of a transmission that only asks another member who the primary is. A backup answers that at once. */
@@ -51,8 +54,9 @@ const isBusy = (obstacle: Flight['obstacle']): obstacle is Refusal =>
   typeof obstacle === 'object' && (obstacle?.reason === 'overloaded' || obstacle?.reason === 'disk-full');
 
 /**
- * Whether a read that a backup has refused should go to the primary. Even a denial should, because the backup may not
- * have caught up. A refusal for overload is final, or a caller would get the shares of two nodes.
+ * Whether a read that a backup has refused should be retried at the primary. Even a denial should, because the backup
+ * may not have caught up. A refusal for overload should not, or the caller would get its share of capacity on two
+ * nodes.
  */
 function isLeftToPrimary(message: ServerMessage): boolean {
   if (message.type !== 'reply' || message.reply.type !== 'query-refused') return false;
@@ -90,7 +94,10 @@ export class Flights {
    */
   private readonly idleSessions = { users: [] as Session[], visitors: [] as Session[] };
   private known: View | undefined;
-  /** The latest op that a caller has seen. A weak read includes it if the primary can be reached. */
+  /**
+   * The latest op that any caller has seen. Even a non-linearizable read reflects this op, as long as the primary can
+   * be reached.
+   */
   private seenOp = 0;
   private diskFull = { sinceMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   /** A lower bound on the time at which any flight or call is due. */
@@ -103,7 +110,10 @@ export class Flights {
     this.options = options;
   }
 
-  /** The commands that a group gets in one iteration share a flight. They must have equal senders. */
+  /**
+   * Queues a command. Commands with the same `group` that arrive in one event-loop iteration are sent together, so they
+   * must have equal senders.
+   */
   command(sender: Sender, group: unknown, call: Call): void {
     if (!this.accepts(call)) return;
     if (this.gathering.size === 0) this.options.after(0, () => this.sendGathered());
@@ -241,7 +251,10 @@ export class Flights {
     if (typeof obstacle === 'object') this.learn(obstacle);
   }
 
-  /** Returns what keeps the flight from going on at once, or null. */
+  /**
+   * Handles one message in answer to a flight. Returns why the flight must pause before its next transmission, or null
+   * if it need not.
+   */
   private take(flight: Flight, message: ServerMessage): Flight['obstacle'] {
     if (message.type === 'reply') return this.takeReply(flight, message.reply);
     flight.lost();
