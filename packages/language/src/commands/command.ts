@@ -499,7 +499,9 @@ export interface Transaction<F = Row> extends Idempotent {
    * command, because a second run of the same call may write something else.
    */
   readonly fingerprint?: string;
-  /** The idempotency key remembers only a commit. Needs protocol version 5. */
+  /**
+   * If true, a rejection is not remembered under the idempotency key, so a retry runs again. Needs protocol version 5.
+   */
   readonly retryRejected?: boolean;
 }
 
@@ -512,7 +514,9 @@ export interface Invoke extends Idempotent {
   readonly input: string;
   /** Calls as this token's holder, or as a visitor if it is empty. It is never logged. Needs protocol version 4. */
   readonly token?: string;
-  /** The idempotency key remembers only a commit. Needs protocol version 5. */
+  /**
+   * If true, a rejection is not remembered under the idempotency key, so a retry runs again. Needs protocol version 5.
+   */
   readonly retryRejected?: boolean;
 }
 
