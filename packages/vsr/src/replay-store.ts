@@ -16,8 +16,8 @@ const cacheBytesDefault = 67_108_864;
 
 export interface ReplayStorage {
   /**
-   * Where the replay reads and stores segments. @default a store in memory, which cannot restore a checkpoint whose
-   * segments are on disk
+   * Where the replay reads and stores segments.
+   * @default a store in memory, which cannot restore a checkpoint whose segments are on disk
    */
   readonly segments?: ReplaySegments | undefined;
   /** Bounds the cached pages. `settle` stores the state once half as many bytes have changed. @default 64 MiB */

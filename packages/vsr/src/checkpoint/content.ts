@@ -67,7 +67,10 @@ export interface CheckpointContent<S> {
   readonly membership: Membership | null;
   /** The protocol version in force at the checkpoint's op. */
   readonly inForce: number;
-  /** Where in the log data was last deleted, and how far its erasure from disk was requested. @default noErasure */
+  /**
+   * Where in the log data was last deleted, and how far its erasure from disk was requested.
+   * @default noErasure
+   */
   readonly erasure?: ErasureMarks;
   /** The root and the cache of a state that was opened from segments. */
   readonly opened?: { readonly root: Checksum; readonly states: SegmentedStates<S> };
