@@ -9,8 +9,9 @@ const cacheBytesDefault = 268_435_456;
 /** A read that takes this long has waited for the device, not just for the system's page cache. */
 const slowReadUs = 150;
 /**
- * The disk counts as slow once a score reaches this value. Each slow read adds 1 to the score, and each fast read
- * subtracts `fastReadLead`. Fewer slow reads may only have been delayed by a garbage collection.
+ * The disk counts as slow once a score comes within 1 of this value, which is also the score's maximum. Each slow read
+ * adds 1 to the score, and each fast read subtracts `fastReadLead`. Fewer slow reads may only have been delayed by a
+ * garbage collection.
  */
 const slowLeadMin = 4;
 /**
