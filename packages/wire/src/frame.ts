@@ -72,7 +72,7 @@ export interface OpenOptions {
   readonly versions: VersionRange;
 }
 
-/** Never throws. */
+/** Checks a frame's header and checksum, and returns its version and body. Never throws. */
 export function openFrame(frame: Uint8Array, { kind, crc32, versions }: OpenOptions): Result<Opened, WireError> {
   // Check the size first, which bounds the cost of everything below.
   if (frame.length > frameBytesMax) {

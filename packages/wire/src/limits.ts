@@ -27,7 +27,7 @@ export const addressLengthMax = 512;
 /** Characters of a zone's name, as in a Kubernetes label. */
 export const zoneLengthMax = 63;
 
-/** Entries of `primaryZones` that count: far more than a cluster has nodes. */
+/** The most entries of `primaryZones` that are used, which is far more than a cluster has nodes. */
 export const zonesMax = 64;
 
 /** Maximum characters of a human-readable message. */

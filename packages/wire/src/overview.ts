@@ -12,7 +12,7 @@ export interface NodeEvent {
   readonly timeMs: number;
   readonly kind: NodeEventKind;
   readonly level: 'info' | 'warn' | 'error';
-  /** Nodes that observe the same change of the cluster use the same text. */
+  /** Describes the event. Nodes that observe the same change of the cluster use the same text. */
   readonly message: string;
 }
 
@@ -34,7 +34,10 @@ export interface LoadSample {
   /** Counts from 1 since the node started. */
   readonly sequence: number;
   readonly timeMs: number;
-  /** The cluster's rate. Null while this node is catching up, when its own rate would mislead. */
+  /**
+   * The rate at which the cluster commits commands. Null while this node is catching up, because it then applies them
+   * at a different rate.
+   */
   readonly commandsPerSecond: number | null;
   readonly readsPerSecond: number;
   readonly write: Percentiles | null;
@@ -53,7 +56,10 @@ export interface NodeCapacity {
   readonly diskFreeBytes: number | null;
   /** The part of `diskFreeBytes` that new data may take. Absent before release 0.4.0, as is `cache`. */
   readonly diskSpareBytes?: number | null;
-  /** Null for a custom state machine. `misses` and their time count from the node's start. */
+  /**
+   * The node's cache of data from disk. Null for a custom state machine. `misses` and `readUs` are totals since the
+   * node started.
+   */
   readonly cache?: {
     readonly usedBytes: number;
     readonly limitBytes: number;
@@ -84,7 +90,10 @@ export interface ClusterEndpoints {
 
 export interface ReleaseSummary {
   readonly id: string;
-  /** A rollback leads to the `previous` one. */
+  /**
+   * Whether the release is the current one, the one that a rollback would return to (`previous`), or another that is
+   * still stored.
+   */
   readonly state: 'in force' | 'previous' | 'kept';
   /** The path of its module. */
   readonly entry: string;
@@ -102,7 +111,7 @@ export interface ReleaseList {
   readonly allowsDeploys: boolean;
 }
 
-/** One write of an application's code, or one of its uncaught errors. */
+/** One piece of output that an application's code has printed, or one of its uncaught errors. */
 export interface OutputEntry {
   readonly timeMs: number;
   readonly stream: 'stdout' | 'stderr' | 'error';
@@ -143,7 +152,7 @@ export interface FunctionTotals {
 export interface NodeOverview {
   readonly status: StatusRow;
   readonly hasTables: boolean;
-  /** Differs for each start of a node. */
+  /** An id that changes each time the node starts. */
   readonly run: string;
   readonly nowMs: number;
   readonly capacity: NodeCapacity;
@@ -153,7 +162,7 @@ export interface NodeOverview {
   readonly certificateExpiryMs?: number | null;
   /** When the archive last held the whole log. Null if no archiver has reported; absent before release 0.3.0. */
   readonly archiveCurrentMs?: number | null;
-  /** By replica. Null while the connection is down. */
+  /** The round-trip time to each peer, by replica id. Null while the connection is down. */
   readonly roundTripsMs: Readonly<Record<number, number | null>>;
   readonly events: readonly NodeEvent[];
   readonly samples: readonly LoadSample[];
@@ -166,7 +175,7 @@ export interface TenantLoad {
   readonly calls: number;
   readonly errors: number;
   readonly misses: number;
-  /** The share of the node's time, from 0 to 1. The other members are its parts. */
+  /** The tenant's share of the node's time, from 0 to 1. The fields below split it by kind of work. */
   readonly time: number;
   readonly write: number;
   readonly query: number;
@@ -179,7 +188,10 @@ export interface TenantReport extends TenantLoad {
   readonly tenantId: number;
   /** Empty once the tenant has moved away. */
   readonly name: string;
-  /** `active`, `frozen`, or the phase of its move, which `, frozen` may follow. */
+  /**
+   * `active`, `frozen`, or the phase of the tenant's move. A moving tenant that is also frozen has `, frozen` after the
+   * phase.
+   */
   readonly state: string;
   /** The endpoints of the other cluster in the tenant's move. */
   readonly endpoints: readonly string[];

@@ -39,9 +39,12 @@ export type FunctionCall = Invoke | QueryCall;
 
 /** Finds the calls to functions in a message. A request must have passed `admit`. */
 export interface CallPolicy {
-  /** Whether a call has a token of its own. Of such a call, `authorize` checks only the tenant. */
+  /**
+   * Whether any call in the message has a token of its own. For such a call, `AccessPolicy.authorize` checks only the
+   * tenant, and the host checks the rest against that token.
+   */
   readonly hasTokens: (message: ClientMessage) => boolean;
-  /** An item for each command, query or watch; null if it is no call. */
+  /** Returns one item for each command, query or watch in the message: its function call, or null if it is not one. */
   readonly of: (message: ClientMessage) => readonly (FunctionCall | null)[];
   readonly denial: (grant: Grant, call: FunctionCall) => string | null;
 }
@@ -52,22 +55,32 @@ export interface AccessPolicy<State> {
    * Why the grant rules out a request body that has not been validated, or null. It is cheap whatever the body holds.
    */
   readonly screen?: (grant: Grant, body: Uint8Array) => string | null;
-  /** A request must have passed `admit`, with its checksum verified. A replica without a state serves nothing. */
+  /**
+   * Decides whether the grant allows the message. A request must have passed `admit`, with its checksum verified.
+   * Without `state`, the rules that need the schema are skipped, which is safe because a replica without a state serves
+   * nothing.
+   */
   readonly authorize: (grant: Grant, message: ClientMessage, state?: State) => Verdict;
-  /** Without it, visitors can do nothing. */
+  /** Finds and authorizes function calls. If absent, callers without a token (visitors) can do nothing. */
   readonly calls?: CallPolicy;
-  /** The request must have passed `admit`. */
+  /** Whether the request stores a release, which deploys code. The request must have passed `admit`. */
   readonly storesRelease?: (request: Parameters<AdmittedCommands['bodyOf']>[0]) => boolean;
   readonly isRevoked: (state: State, caller: Caller) => boolean;
   /** Changes whenever `isRevoked` may have become true for a caller. */
   readonly revocationsVersion: (state: State) => number;
   /** The revocations that tenants make themselves. */
   readonly signOuts?: {
-    /** May throw `SegmentUnavailable`. */
+    /** Whether a sign-out covers this sign-in, so that its token is no longer valid. May throw `SegmentUnavailable`. */
     readonly cover: (state: State, signIn: SignIn) => boolean;
-    /** Returns a different object whenever `cover` may have become true for a token. */
+    /**
+     * Returns an opaque snapshot of the sign-outs. It is a different object whenever `cover` may have become true for a
+     * token.
+     */
     readonly mark: (state: State) => object;
-    /** The subjects and sessions that may have been revoked since a mark. Null stands for any. */
+    /**
+     * The subjects and sessions that may have been signed out since `mark` returned this snapshot. Null means that any
+     * may have been.
+     */
     readonly since: (state: State, mark: object) => ReadonlySet<string | null> | null;
   };
 }
@@ -108,8 +121,9 @@ function authorizeCommands(grant: Grant, commands: readonly ClientCommand[], sta
 }
 
 /**
- * Values that are decoded for a token with the `call` role: more than a request full of calls has, whose inputs are
- * text. A body with more is denied in any case, and could take half a second to decode.
+ * The most MessagePack values that are decoded from a body sent with the `call` role. A request full of function calls
+ * has fewer, because each input is one string. A body with more would be denied anyway, and could take half a second to
+ * decode.
  */
 const callRoleValuesMax = 16 * commandsPerRequestMax;
 
@@ -121,7 +135,10 @@ function screen({ role }: Grant, body: Uint8Array): string | null {
   return `a token with the call role can only call functions, but this request holds something else (${decoding.error.message})`;
 }
 
-/** An unreadable body names no tenant, so only an unlimited grant gets as far as the validation error. */
+/**
+ * Decodes a query or filter for authorization, or returns null if it is malformed. Null names no tenant, so a limited
+ * token is denied, and only an unlimited one goes on to get the validation error.
+ */
 function decoded({ role }: Grant, body: Uint8Array): unknown {
   const value = decodeQuery(body, role === 'call' ? callRoleValuesMax : undefined);
   return value.ok ? value.value : null;

@@ -2,9 +2,9 @@ import { type Caller, encodeUtf8, sha256Hasher } from '@kimberlite/base';
 import { shareLength } from '@kimberlite/kernel';
 
 /**
- * Who counts as one caller in an idempotency window: a subject, all visitors, or all tokens of a role that have no
- * subject. The calls of actions and routes count apart, so that a flood of direct calls cannot make an action or a
- * webhook take effect twice.
+ * A tenant remembers a limited number of idempotency keys, which its callers share. This returns what counts as one
+ * caller: a subject, all visitors, or all tokens of a role that have no subject. The calls of actions and routes count
+ * apart, so that a flood of direct calls cannot make an action or a webhook take effect twice.
  */
 function holderOf({ issuer, subject, role, isVisitor, internalRole, lacksSubject }: Caller): readonly unknown[] | null {
   if (isVisitor === true) return ['visitor'];
@@ -16,7 +16,8 @@ function holderOf({ issuer, subject, role, isVisitor, internalRole, lacksSubject
 const shares = new WeakMap<Caller, string | null>();
 
 /**
- * Names a caller's share of its tenant's idempotency window. Null without a token, and for an admin without a subject.
+ * The id under which a caller's idempotency keys are counted, so that each caller gets a share of those that the tenant
+ * remembers. Null without a token, and for an admin without a subject.
  */
 export function shareOf(caller: Caller | undefined): string | null {
   if (caller === undefined) return null;

@@ -17,15 +17,19 @@ import { isInvoke, tenantOf } from '../state-machine/request-load.ts';
 import { shareOf } from './key-share.ts';
 import { type Schema, unlistedInCommand } from './related-tables.ts';
 
-// Admission cannot know the references and remembered outcomes that a command will meet when it commits. The primary
-// therefore logs the sender's rights with a request that depends on them, as the MessagePack list [[subject, tables],
-// calls]. From protocol version 6, a request with idempotency keys adds the list of its callers' shares.
+// Some rights can be checked only when a command commits: by then a table may have a new reference, or the command's
+// idempotency key may have a stored outcome. The primary therefore logs the sender's rights with a request that depends
+// on them, as the MessagePack list [[subject, tables], calls]. From protocol version 6, a request with idempotency keys
+// adds the list of its callers' shares.
 
 export interface Sender {
   readonly token: TokenOwner;
-  /** The indexes of the request's calls. The log has transactions in their place, which may reach every table. */
+  /**
+   * The indexes of the request's mutation calls. The log has transactions in their place, which may reach every table
+   * whatever the token lists.
+   */
   readonly calls: ReadonlySet<unknown>;
-  /** The share of each command's caller in the idempotency window, or one for all commands. */
+  /** The id under which each command's idempotency key is counted (see `shareOf`), or a single id for all commands. */
   readonly shares: readonly (string | undefined)[];
 }
 
@@ -49,7 +53,10 @@ type Callers = Pick<ProposedRequest, 'caller' | 'callers'>;
 
 const hasKey = (command: ClientCommand): boolean => 'idempotencyId' in command && command.idempotencyId !== undefined;
 
-/** Undefined if no command has both a key and a caller with a share. */
+/**
+ * The `shareOf` id for each command, or a single id if all have the same caller. Undefined if no command has both an
+ * idempotency key and a caller with such an id.
+ */
 function sharesOf({ caller, callers }: Callers, commands: readonly ClientCommand[]): (string | null)[] | undefined {
   if ((caller === undefined && callers === undefined) || !commands.some(hasKey)) return undefined;
   const shares =
@@ -59,7 +66,7 @@ function sharesOf({ caller, callers }: Callers, commands: readonly ClientCommand
   return shares.some((share) => share !== null) ? shares : undefined;
 }
 
-/** Undefined if no outcome of the commands depends on their sender. */
+/** Encodes the sender's rights for the log. Returns undefined if no outcome of the commands depends on them. */
 export function encodeSender(
   request: Callers,
   commands: readonly ClientCommand[],
@@ -92,7 +99,10 @@ export const ownerAt = ({ token, calls }: Sender, index: number): OutcomeOwner =
 export const shareAt = ({ shares }: Sender, index: number): string | undefined =>
   shares[shares.length === 1 ? 0 : index];
 
-/** Rejects a command that can reach an unlisted table through a reference that was added after its admission. */
+/**
+ * Rejects a command that can reach a table that its token does not list, through a reference that was added after the
+ * command's admission.
+ */
 export function lateDenial(owner: OutcomeOwner, logged: LoggedCommand, schema: Schema): KernelError | undefined {
   const listed = owner === 'call' ? null : owner[1];
   // The cast is safe, because only a client's request has a sender, and so an `owner`.

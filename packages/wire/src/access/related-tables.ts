@@ -57,7 +57,10 @@ export function unlistedInCommand(listed: readonly string[], command: ClientComm
 const denialOf = (grant: Grant, unlisted: Unlisted | null): string | null =>
   unlisted && tableDenial(grant, `${unlisted.how}, and`, grant.role, unlisted.table);
 
-/** `query` is decoded but need not be valid. */
+/**
+ * Why the token may not read a table that the query reaches through references, or null. `query` is decoded but need
+ * not be valid.
+ */
 export const relatedQueryDenial = (grant: Grant, query: unknown, schema: Schema): string | null =>
   grant.tables && denialOf(grant, unlistedInQuery(grant.tables, query, schema));
 

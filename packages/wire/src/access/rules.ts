@@ -18,7 +18,10 @@ const all = Symbol('all');
 /** Characters of an unvalidated table name that a denial repeats. */
 const shownLengthMax = 128;
 
-/** `tenantId` and `table` may be unvalidated: anything but an exact match needs an unlimited grant. */
+/**
+ * Why the grant lacks `role` on this tenant and table, or null if it has it. `tenantId` and `table` may be unvalidated,
+ * because anything but an exact match needs an unlimited grant.
+ */
 function need(grant: Grant, what: string, role: Role, tenantId: unknown, table: unknown): string | null {
   if (roles.indexOf(grant.role) < roles.indexOf(role)) {
     return `${what} needs a token with the ${role} role, but this one has the ${grant.role} role`;
@@ -36,7 +39,10 @@ function need(grant: Grant, what: string, role: Role, tenantId: unknown, table: 
 export const tableDenial = (grant: Grant, what: string, role: Role, table: string): string | null =>
   need(grant, what, role, grant.tenantId, table);
 
-/** Status, membership and the like. */
+/**
+ * Why the grant does not allow an operation on the whole cluster, such as reading its status or changing its members,
+ * or null.
+ */
 export const clusterDenial = (grant: Grant, what: string, right: Role | 'deploy'): string | null => {
   if (right !== 'deploy') return need(grant, what, right, all, all);
   if (grant.deploy === true) return need(grant, what, 'admin', all, all);
@@ -44,8 +50,9 @@ export const clusterDenial = (grant: Grant, what: string, right: Role | 'deploy'
 };
 
 /**
- * A token's list of tables also names its functions. Any token of the tenant may ask for their names, with a null
- * `name`. The runner checks the parts of a `_batch`.
+ * Why the grant may not call this function, or null. A token's `tables` list also limits the functions that it may
+ * call. Two calls are exempt: a null `name`, which lists the functions, and `_batch`, whose queries the function runner
+ * checks one by one.
  */
 export const callDenial = (grant: Grant, tenantId: unknown, name: unknown): string | null =>
   need(name === null || name === '_batch' ? { ...grant, tables: null } : grant, 'the function', 'call', tenantId, name);
@@ -57,7 +64,10 @@ function accessDenial(grant: Grant, command: ClientCommand, { role, on }: Access
   return need(grant, command.type, role, member(command, 'tenantId'), on === 'tenant' ? all : member(command, on));
 }
 
-/** The SDK creates exactly this table on a tenant's first lock, which a writer may take. */
+/**
+ * Whether this is exactly the table that the SDK creates for a tenant's first lock. The write role may take locks, so
+ * it may create this table.
+ */
 const isLockTable = ({ table, columns, primaryKey, references, checks }: CreateTable): boolean =>
   table === '_locks' &&
   (references ?? checks) === undefined &&
@@ -99,8 +109,8 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
   // commands are audited, if it repeats, because it then outlives every token. It also needs that role to call a
   // mutation, because a timer may call any.
   Schedule: (grant, { type, tenantId, everyMs, call, commands, origin, scheduledAt, failed }) =>
-    // Only an admin may set a timer's past. After revoking a token, an operator finds its timers by `scheduledAt`, so a
-    // writer must not be able to forge that.
+    // Only an admin may set the fields that record a timer's history: `origin`, `scheduledAt` and `failed`. After
+    // revoking a token, an operator finds its timers by `scheduledAt`, so a writer must not be able to forge that.
     ((origin ?? scheduledAt ?? failed) === undefined
       ? null
       : need(grant, 'an imported timer', 'admin', tenantId, all)) ??
@@ -140,7 +150,10 @@ export function firstDenial<T, Denial>(parts: readonly T[], check: (part: T) => 
   return null;
 }
 
-/** A rejection tells the type of a column, so `types` may name only tables that the token covers. */
+/**
+ * Denies a call whose expected column `types` name a table that the token does not cover. A mismatch is rejected with
+ * the column's real type, which would reveal that table's schema.
+ */
 function typesDenial(grant: Grant, what: string, call: unknown): string | null {
   const types = grant.tables === null ? undefined : member(call, 'types');
   if (!isRecord(types)) return null;
@@ -168,7 +181,7 @@ const member = (value: unknown, name: string): unknown =>
 const tenantReaderDenial = ({ role, tenantId: own }: Grant, what: string, tenantId: unknown): string | null =>
   need({ role, tenantId: own, tables: null }, what, 'read', tenantId, all);
 
-/** `query` is decoded but need not be valid. */
+/** Why the grant does not allow the query, or null. `query` is decoded but need not be valid. */
 export const queryDenial = (grant: Grant, query: unknown): string | null =>
   sourceDenial(grant, query) ?? typesDenial(grant, 'the query', query);
 
@@ -191,7 +204,8 @@ function sourceDenial(grant: Grant, query: unknown): string | null {
       // Let any reader of the tenant ask for the empty name. No table has it, so the answer holds only a position,
       // which a subscription needs to start.
       if (condition === '') return tenantReaderDenial(grant, table, tenantId);
-      // A name that ignores case also matches tables that the token does not list.
+      // A case-insensitive condition needs rights on all tables, because it can also match tables that the token does
+      // not list.
       if (member(condition, 'ignoreCase') === true) return need(grant, table, 'read', tenantId, all);
       return need(grant, table, 'read', tenantId, member(condition, 'eq') ?? condition);
     }
@@ -202,7 +216,10 @@ function sourceDenial(grant: Grant, query: unknown): string | null {
   }
 }
 
-/** `filter` is decoded but need not be valid. Without a table it watches all of them. */
+/**
+ * Why the grant does not allow the watch, or null. `filter` is decoded but need not be valid. A filter without a table
+ * watches all tables.
+ */
 export const watchDenial = (grant: Grant, filter: unknown): string | null =>
   channelDenial(grant, filter) ?? typesDenial(grant, 'the watch', filter);
 

@@ -12,12 +12,16 @@ function withoutData(error: KernelError): KernelError {
   return { code, message, retryable, ...Object.fromEntries(details) } as KernelError;
 }
 
-/** A token reads the definitions of its own tables from these. */
+/**
+ * The system tables that hold definitions. A token that is limited to some tables may still read their definitions
+ * here.
+ */
 const definitionTables: readonly string[] = ['$tables', '$indexes', '$projections'];
 
 /**
- * Whether a rejection may show rows that this token cannot read. Only the rejection of one of a transaction's reads or
- * writes has `at`, and one that quotes a row names its table.
+ * Whether a rejection may show rows that this token cannot read. The `call` role may read no rows, so any rejection of
+ * a read or write within a transaction counts, and only those have `at`. For other roles the error's `table` decides,
+ * since every error that quotes a row has one.
  */
 function mayQuoteHiddenRows({ role, tables }: Grant, error: KernelError): boolean {
   if (role === 'call') return error.at !== undefined;

@@ -21,10 +21,13 @@ export interface TypedAnswer extends QueryAnswer {
 
 type Types = TypedAnswer['types'];
 
-/** Turns the rows of one level into lists. They all have the members of the first. */
+/**
+ * Turns rows into lists of values. One packer handles the query's own rows or those of one relation, which all have the
+ * same columns as the first row.
+ */
 class RowPacker {
   private columns: readonly string[] = [];
-  /** By column; undefined unless it is a relation. */
+  /** The packer for the related rows in each column, or undefined for a column that is not a relation. */
   private nested: readonly (RowPacker | undefined)[] | null = null;
   private isMany = false;
   private readonly types: Types;
@@ -35,7 +38,7 @@ class RowPacker {
     this.related = related;
   }
 
-  /** Valid once the rows have been packed. */
+  /** The column names and types, and whether the value was a list of rows. Call it after the rows have been packed. */
   heading(): readonly [columns: readonly string[], kinds: readonly unknown[], isMany: boolean] {
     const kinds = this.columns.map((column, i) => this.nested?.[i]?.heading() ?? this.types[column] ?? null);
     return [this.columns, kinds, this.isMany];
@@ -109,7 +112,10 @@ interface Heading {
   readonly isMany: boolean;
 }
 
-/** Null if it is malformed. MessagePack has bounded its depth. */
+/**
+ * Parses the column names and types of an answer, or returns null if they are malformed. The recursion is safe, because
+ * the MessagePack decoder has limited the nesting depth.
+ */
 function unpackedHeading(columns: unknown, kinds: unknown, isMany: unknown): Heading | null {
   if (!isTextList(columns) || !isList(kinds) || typeof isMany !== 'boolean') return null;
   if (kinds.length !== columns.length || columns.includes('__proto__')) return null;

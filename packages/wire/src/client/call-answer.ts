@@ -8,7 +8,9 @@ import { float64, ItemReader, nil, text8, uint8 } from '../encoding/item-reader.
 
 export type AnswerMoment = Pick<QueryAnswer, 'position' | 'timestamp'>;
 
-/** `[["json"], [null], [[`, which the text's header follows. */
+/**
+ * The first bytes of every such answer: `[["json"], [null], [[` in MessagePack. The result's string header comes next.
+ */
 const opening = [0x97, 0x91, 0xa4, 0x6a, 0x73, 0x6f, 0x6e, 0x91, 0xc0, 0x91, 0x91];
 
 /** The free bytes that `wrapCallAnswer` needs before and after the text. */
@@ -53,7 +55,10 @@ export interface CallAnswer extends AnswerMoment {
   readonly json: Uint8Array;
 }
 
-/** Null if the body is anything else, such as an error. Never throws. */
+/**
+ * Reads the result of a query function from an answer. Returns null if the body is anything else, such as an error.
+ * Never throws.
+ */
 export function readCallAnswer(body: Uint8Array): CallAnswer | null {
   for (let i = 0; i < opening.length; i++) if (body[i] !== opening[i]) return null;
   const items = new ItemReader(body, opening.length);

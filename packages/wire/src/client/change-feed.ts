@@ -17,13 +17,16 @@ export type ChangesOnWire =
 
 export type ChangesGone = Extract<ChangesRead, { readonly type: 'gone' }>;
 
-/** One filter. */
+/** Reads the changes that one watch filter selects. */
 export interface ChangeReader<State> {
   /** The change stream that the filter reads, such as `changes/7` for tenant 7. New changes wake watches by topic. */
   readonly topic: string;
   /** Approximate heap bytes that the filter retains, also in a `ChangeRouting`. */
   readonly heapBytes: number;
-  /** Reads for this filter alone. The reader of a live call has no changes to show, and omits it. */
+  /**
+   * Reads the next batch of changes after `from`, for this filter alone. A live query's reader omits this, because its
+   * changes only trigger a new run and are never sent.
+   */
   readonly next?: (state: State, from: ChangePlace) => ChangesOnWire;
   /** The place at which reading continues after `from`, unless changes for this filter may be lost. */
   readonly resume: (state: State, from: ChangePlace) => ChangePlace | ChangesGone;
@@ -36,12 +39,13 @@ export interface ChangeReader<State> {
 /** The encoded changes that one filter selects from a slice. */
 export interface RoutedBatch {
   readonly body: Uint8Array;
-  /** The position of the last one. */
+  /** The position of the last change in `body`. */
   readonly last: number;
 }
 
 /**
- * Returns a filter's changes after a place, or null if there are none. Equal selections in a row give the same object.
+ * Returns a filter's changes after a place, or null if there are none. Consecutive calls that select the same changes
+ * return the same object, so they are encoded once.
  */
 export type BatchAfter = (place: ChangePlace) => RoutedBatch | null;
 
@@ -58,7 +62,10 @@ export interface RoutedSlice<State> {
 export interface ChangeRouting<State> {
   readonly add: (reader: ChangeReader<State>) => void;
   readonly delete: (reader: ChangeReader<State>) => void;
-  /** Null if changes after `from` are lost. `ChangeReader.resume` then decides for each filter. */
+  /**
+   * Reads the next changes after `from`. Returns null if the history no longer reaches back that far.
+   * `ChangeReader.resume` then tells for each filter whether it has missed any.
+   */
   readonly slice: (state: State, from: ChangePlace) => RoutedSlice<State> | null;
 }
 
@@ -67,15 +74,17 @@ export interface LiveRun<State> {
   /** The result or error for the client, or null if it equals that of the previous run. */
   readonly body: Uint8Array | null;
   /**
-   * Selects the changes that may lead to another result. Its batches are never sent. Equal calls may have the same one.
+   * A filter for the changes that may alter the result. They only trigger a new run, and are never sent. Equal calls
+   * may share one reader.
    */
   readonly reader: ChangeReader<State>;
-  /** Whether it failed for a reason that may pass without a change, such as a time limit. */
+  /** Whether the run failed for a reason that may go away even if no data changes, such as a time limit. */
   readonly needsRetry: boolean;
-  /** The time of its own work in all slices. */
+  /** The time that this run took over all its slices, excluding work done for other calls. */
   readonly tookMs: number;
   /**
-   * What `isOutdated` will compare. Calls with the same basis that are valid for one state become outdated together.
+   * Identifies the code and the table definitions that the run depends on, which `isOutdated` checks. Calls with the
+   * same basis that are valid for one state become outdated together.
    */
   readonly basis?: string;
 }
@@ -84,7 +93,7 @@ export interface LiveRun<State> {
 export interface LiveSlice<State> {
   /** Null while the run needs more slices. */
   readonly run: LiveRun<State> | null;
-  /** How long the slice took, with the calls that ran ahead in it. */
+  /** How long the slice took, including any waiting calls that it ran early. */
   readonly tookMs: number;
   /** Heap bytes that the unfinished run holds. */
   readonly memoryBytes: number;
@@ -96,10 +105,11 @@ export type WaitingCalls<State> = (countMax: number) => LiveCall<State>[];
 export interface LiveContext<State> {
   /** The state to read. It must be the same for every slice of a run. */
   readonly state: State;
-  /** Whether it is the replica's newest. */
+  /** Whether `state` is the replica's newest state. */
   readonly isNewest: boolean;
   /**
-   * The reader's conditions take at most about this, and select more changes than necessary if they would take more.
+   * The approximate memory limit for the filter that describes what the run has read. If exact conditions would take
+   * more, the filter becomes coarser and selects more changes than necessary.
    */
   readonly filterBytesMax: number;
   readonly waiting: WaitingCalls<State>;
@@ -112,16 +122,17 @@ export interface LiveContext<State> {
 /** A query or a query function that one caller follows. */
 export interface LiveCall<State> {
   readonly tenantId: number;
-  /** Stands for the call until its first run, and selects nothing. */
+  /** A placeholder filter that selects no changes. It is used until the first run provides the real one. */
   readonly reader: ChangeReader<State>;
   /** Starts or continues a run, for about a millisecond or one run of a handler. */
   readonly advance: (context: LiveContext<State>) => LiveSlice<State>;
   /** Makes a whole run on the replica's newest state, without a pause. */
   readonly run: (state: State, filterBytesMax: number, waiting: WaitingCalls<State>) => LiveRun<State>;
-  /** Drops a run that is unfinished or was made ahead. */
+  /** Discards this call's unfinished run, or a result that was computed early during another call's slice. */
   readonly postpone: () => void;
   /**
-   * Whether the last result may be out of date for a reason that is no change, such as an altered table or new code.
+   * Whether the last result may be out of date although no row has changed, for example because a table was altered or
+   * new code was loaded.
    */
   readonly isOutdated: (state: State) => boolean;
   /** Whether its next run is likely to serve equal calls too, if they are on the same state. */
@@ -140,11 +151,14 @@ export type RanHandler = (tenantId: number, tookMs: number) => void;
 /** What a state machine with live queries offers to watchers. */
 export interface LiveCalls<State> {
   /**
-   * For a watch without a set, whose results are encoded as changes. Null if the body does not call a function. Never
-   * throws.
+   * Opens a live query that belongs to no set. Its results are encoded as changes. Returns null if the body does not
+   * call a function. Never throws.
    */
   readonly open: (body: Uint8Array, caller: Caller | undefined, ranHandler?: RanHandler) => LiveCall<State> | null;
-  /** For a member of a set, whose results are encoded as answers. Never throws. */
+  /**
+   * Opens a live query that belongs to a set, whose members advance together. Its results are encoded as query answers.
+   * Never throws.
+   */
   readonly openInSet: (
     body: Uint8Array,
     caller: Caller | undefined,

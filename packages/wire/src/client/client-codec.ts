@@ -42,7 +42,10 @@ const isClientHandshake = (message: ClientMessage): boolean =>
 export const createClientCodec = (options: ClientCodecOptions = {}): ClientCodec =>
   codecOf(serverMessageSchema, options, parse, gatherQueries);
 
-/** For the SDK's sessions. Its status rows have only the fields that those read, which keeps a browser bundle small. */
+/**
+ * A codec for the SDK's sessions. It decodes only the fields of a status row that sessions read, which keeps a browser
+ * bundle small.
+ */
 export const createSessionCodec = (options: ClientCodecOptions): ClientCodec =>
   codecOf(sessionMessageSchema, options, parse, gatherQueries);
 
@@ -53,7 +56,10 @@ export const createSessionCodec = (options: ClientCodecOptions): ClientCodec =>
 export const createFunctionsCodec = (options: ClientCodecOptions): ClientCodec =>
   codecOf(sessionMessageSchema, options, parseTersely, (messages) => messages);
 
-/** Repeated here, so that a browser bundle leaves out `features`. */
+/**
+ * The protocol version that introduced call frames. The number is repeated here, so that a browser bundle need not
+ * include the whole `features` table.
+ */
 const callFramesVersion: (typeof features)['call-frames'] = 2;
 
 function codecOf(

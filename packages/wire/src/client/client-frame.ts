@@ -22,8 +22,9 @@ function listHeader(body: Uint8Array): { readonly count: number; readonly at: nu
 }
 
 /**
- * Lets a watch with an oversized body pass, for the host to refuse. Released clients do not check the size, and would
- * send it again after every disconnect.
+ * Parses one message. A watch with an oversized body is accepted here, so that the host can refuse just that watch. A
+ * parse error would close the connection, and released clients, which do not check the size, would resend the watch
+ * after every reconnect.
  */
 function parseMessage<T>(schema: Schema<T>, value: unknown): Result<T, string> {
   const { type, body } = (value ?? {}) as { readonly type?: unknown; readonly body?: unknown };

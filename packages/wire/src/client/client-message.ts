@@ -29,8 +29,8 @@ export type ClientMessage =
   | { readonly type: 'watch-more'; readonly watch: number; readonly credit: number }
   | { readonly type: 'unwatch'; readonly watch: number }
   /**
-   * Asks a set of live queries for a round at position `after` or later, unless it has sent one, and allows it `credit`
-   * more rounds. Since protocol version 4.
+   * Asks for the results of a set of live queries at position `after` or later, unless the node has already sent such a
+   * round of results. It also lets the node send `credit` more rounds. Since protocol version 4.
    */
   | { readonly type: 'live-next'; readonly set: number; readonly after: number; readonly credit: number }
   /**
@@ -44,7 +44,7 @@ export interface WatchRequest {
   readonly type: 'watch';
   /** An id chosen by the client, which identifies the watch in later messages. */
   readonly watch: number;
-  /** Changes of later positions are sent. */
+  /** The position to start from. Only changes at later positions are sent. */
   readonly after: number;
   /** The number of messages that the node may send before `watch-more`. It buffers nothing for a slow reader. */
   readonly credit: number;
@@ -155,14 +155,20 @@ export interface StatusRow {
   /** Whether a backup was ever reported to this node. Absent before protocol version 6, and for a limited token. */
   readonly hasBackup?: boolean;
   /**
-   * Equal on nodes with the same secrets, and useless for guessing one. Absent without `secretsFile`, and whenever
-   * `hasBackup` is.
+   * A digest of the node's secrets. It is equal on nodes with the same secrets, and useless for guessing one. Absent
+   * without `secretsFile`, before protocol version 6, and for a limited token.
    */
   readonly secretsDigest?: string;
-  /** The archives for which this node holds its log. Absent if there are none, and where `hasBackup` is. */
+  /**
+   * The archives for which this node keeps its trimmed log. Absent if there are none, before protocol version 6, and
+   * for a limited token.
+   */
   readonly archives?: readonly {
     readonly location: string;
-    /** The host whose archiver is writing it. Null if none is, or it has given no name. */
+    /**
+     * The host whose archiver is writing this archive. Null if no archiver is, or if the archiver has not reported its
+     * host.
+     */
     readonly archiver: string | null;
     /** The hosts whose archivers are ready to take over. */
     readonly standbys: readonly string[];
@@ -170,8 +176,8 @@ export interface StatusRow {
     readonly verification: { readonly atMs: number; readonly ok: boolean } | null;
   }[];
   /**
-   * The last `kimberlite drill restore` that passed, as reported to this node. Absent if none has, and where
-   * `hasBackup` is.
+   * The last `kimberlite drill restore` that passed, as reported to this node. Absent if none has, before protocol
+   * version 6, and for a limited token.
    */
   readonly restoreDrill?: { readonly passedAtMs: number; readonly recoveryMs: number; readonly lossMs: number };
   /** Absent in protocol version 1, and until the replica has opened its log. */
@@ -204,7 +210,7 @@ export interface WatchEnded {
    * - `moved`: another cluster serves the tenant. Before protocol version 4 it is sent as `invalid`.
    */
   readonly reason: 'gone' | 'elsewhere' | 'invalid' | 'denied' | 'moved';
-  /** For `denied`, as in a refusal. */
+  /** For reason `denied`: the error's code, unless it is `PermissionDenied`. */
   readonly code?: NonNullable<Refusal['code']>;
   /** For `gone`, the oldest position to watch from. Null if the tenant or a filtered column does not exist. */
   readonly oldest: number | null;
@@ -236,7 +242,10 @@ export type ServerMessage =
       readonly successor?: ReplicaId;
     }
   | { readonly type: 'reply'; readonly reply: ClientReply }
-  /** All changes up to `through` have now been sent. It is null if a position continues in the next message. */
+  /**
+   * A batch of changes for a watch. All changes up to position `through` have now been sent. `through` is null if the
+   * changes of the last position continue in the next message.
+   */
   | { readonly type: 'changes'; readonly watch: number; readonly through: number | null; readonly body: Uint8Array }
   /**
    * `watches` have been sent all their changes up to `through`. The tables of `altered` may have a new definition,

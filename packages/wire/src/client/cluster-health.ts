@@ -14,8 +14,8 @@ export interface ClusterHealth {
 }
 
 /**
- * The serving primary, unless a replica is already working in a later view. A view that was only joined deposes no
- * primary.
+ * The row of the serving primary, or undefined if some replica is in normal status in a later view. A replica that is
+ * still in a view change does not count, because that view may never start.
  */
 export function primaryRow<R extends Row>(rows: readonly R[]): R | undefined {
   const view = Math.max(...rows.filter((row) => row.role !== null).map((row) => row.view));

@@ -116,13 +116,18 @@ function comparisons(replicas: readonly SurveyedReplica[], answered: readonly An
   ];
 }
 
-/** Null if one of the nodes knows of a backup, or cannot tell. */
+/**
+ * The warning that the cluster has no backup. Null if any node knows of a backup, or does not report whether it does.
+ */
 export const describeMissingBackup = (rows: readonly Pick<StatusRow, 'hasBackup'>[]): string | null =>
   rows.every(({ hasBackup }) => hasBackup === false)
     ? 'No backup of this cluster has been reported. Run `kimberlite backup --follow DIR` on another host, or `kimberlite cluster up --backup URL`.'
     : null;
 
-/** A node without a digest may have the same values from its environment, so it does not count. */
+/**
+ * The warning that nodes have different secrets, or null. A node that reports no digest is ignored, because it may get
+ * the same values from its environment.
+ */
 function describeSecretsDifference(answered: readonly Answered[]): string | null {
   const digests = [...new Set(answered.flatMap(({ secretsDigest }) => secretsDigest ?? []))];
   if (digests.length <= 1) return null;
@@ -133,7 +138,7 @@ function describeSecretsDifference(answered: readonly Answered[]): string | null
   return `Secrets differ between ${groups.join(' and ')}. Run \`kimberlite cluster up\`, or give all nodes the same secretsFile and send SIGHUP.`;
 }
 
-/** Null if no reachable node speaks a newer version than is in force. */
+/** The warning that a newer protocol version is not in force yet. Null if no reachable node supports a newer one. */
 function describePendingUpgrade(replicas: readonly SurveyedReplica[], answered: readonly Answered[]): string | null {
   const inForce = Math.max(0, ...answered.map((row) => row.versionInForce));
   const newest = Math.max(0, ...answered.map((row) => row.versionNewest));

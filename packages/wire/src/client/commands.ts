@@ -46,8 +46,9 @@ export function encodeCommand(command: Command | CommandInput): Uint8Array {
 }
 
 /**
- * Chains a command from `encodeShapedCommand` or `encodeCommand` to the one before it in its request: if that one meets
- * a shared limit, this one is rejected too. In MessagePack it is a list of one command. It needs protocol version 3.
+ * Chains a command from `encodeShapedCommand` or `encodeCommand` to the one before it in its request: if the earlier
+ * command is rejected because a limit of its request or op is used up, the chained one is rejected too. In MessagePack,
+ * a chained command is wrapped in a list of one item. It needs protocol version 3.
  */
 export const chainCommand = (packed: Uint8Array): Uint8Array =>
   isShaped(packed) ? chainedCall(packed) : chainPacked(packed);
@@ -61,7 +62,7 @@ export const chainsOf = ({ commands, chained }: Body<BodyCommand>): readonly boo
     ? commands.map((command, i) => chained?.[i] === true || isChained(command))
     : undefined;
 
-/** The command of a body's item, without its chain. */
+/** The command in a body's item, without the one-item list that marks it as chained to the previous command. */
 export const unchained = (command: Unvalidated): unknown =>
   isChained(command) ? (command.value as readonly unknown[])[0] : command.value;
 
@@ -82,9 +83,15 @@ export interface Body<C> {
   readonly commands: readonly C[];
   /** An estimate of the heap that the commands use. */
   readonly heapBytes: number;
-  /** The bytes that its shaped calls stand for, which may far exceed its length. */
+  /**
+   * The size that the body's shaped calls (see compact/shaped-calls.ts) would have if written out in full. It may far
+   * exceed the body's length.
+   */
   readonly expandedBytes?: number | undefined;
-  /** Whether each command is chained. It is complete only in a validated body; see `chainsOf`. */
+  /**
+   * Whether each command is chained to the previous one (see `chainCommand`). Before validation it omits MessagePack
+   * commands, so use `chainsOf` then.
+   */
   readonly chained?: readonly boolean[] | undefined;
 }
 
@@ -96,8 +103,8 @@ const asPlain = (command: BodyCommand): unknown =>
   command instanceof Unvalidated ? unchained(command) : plainCommand(command);
 
 /**
- * Decodes a request body of either form into unvalidated plain commands. Byte strings may be views of the body.
- * A logged run is summarised. Deterministic, and never throws.
+ * Decodes a request body of either form into unvalidated plain commands. Byte strings may be views of the body. A
+ * mutation call that was logged with its writes appears as a short description. Deterministic, and never throws.
  */
 export function decodeCommands(body: Uint8Array): Result<readonly unknown[], WireError> {
   const expanded = isExpandedBody(body) ? readExpandedBody(body) : null;
@@ -108,7 +115,8 @@ export function decodeCommands(body: Uint8Array): Result<readonly unknown[], Wir
 }
 
 /**
- * A body with only the first commands of this one, and their chains. Null if it has no more than that, or is malformed.
+ * A body with only the first `count` commands of this one, which stay chained as they were. Null if the body has at
+ * most `count` commands, or is malformed.
  */
 export function cutCommands(body: Uint8Array, count: number): Uint8Array | null {
   if (isExpandedBody(body)) return cutExpandedBody(body, count);
@@ -186,7 +194,7 @@ export function readCommands(body: Uint8Array): Result<Body<ParsedCommand>, Admi
     else {
       const { code, message } = checked.error;
       if (commands.length === 1) return err({ code, message });
-      // Released clients read the number from this text.
+      // Keep the `command N:` prefix, because released clients parse it to find the invalid command.
       return err({ code, message: `command ${valid.length + 1}: ${message}`, command: valid.length });
     }
   }

@@ -6,8 +6,8 @@ import type { TypedAnswer } from './answers.ts';
 import type { WatchedChange } from './changes.ts';
 import { isKernelError } from './outcomes.ts';
 
-// The forms of bodies that calls to functions use. They are apart from those for tables, which a browser bundle then
-// leaves out.
+// Encodes and decodes the message bodies of function calls. This is separate from the code for table commands and
+// queries, so that a browser bundle can leave that out.
 
 /** Joins MessagePack values into a list. */
 export function joinPacked(packed: readonly Uint8Array[]): Uint8Array {

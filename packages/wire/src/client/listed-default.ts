@@ -1,7 +1,8 @@
 import { parseJson } from '../encoding/json.ts';
 
-// `$tables` lists a default that is a JSON object or array as its text. Its column `stringDefaults`, which must be
-// selected by name, tells those from strings.
+// `$tables` lists a column default that is a JSON object or array as JSON text, so it looks like a string default. The
+// `stringDefaults` column of `$tables` names the columns whose defaults really are strings. It is returned only if it
+// is selected by name.
 
 type TableRow = Readonly<Record<string, unknown>>;
 

@@ -15,7 +15,10 @@ export const needsVersion = (feature: string, version: number): MissingFeature =
   message: `${feature} needs protocol version ${version} (release ${releaseOfVersion[version]} or later), which is not in force; upgrade and start every node, then retry when \`kimberlite status --json\` shows versionInForce ${version}`,
 });
 
-/** `path` is the field at which the older version rejects the command. */
+/**
+ * Names the feature that a command needs, for an error message. `path` is the field at which the older protocol version
+ * rejects the command.
+ */
 function featureOf(command: ClientCommand, path: string): string {
   if (command.type === 'Query' && (path === 'table' || path === '')) return command.query.table;
   if (path === 'retainBytes') return `retainBytes above ${changeBytesMax}`;

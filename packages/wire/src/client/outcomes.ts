@@ -16,7 +16,10 @@ import { type WireError, wireError } from '../wire-error.ts';
  */
 const haltMarker = 0xc2;
 
-/** Whether the client must send the rejected end of this request again, and then all that it has sent since. */
+/**
+ * Whether the request was halted, which means that it stopped partway. The client must then resend its remaining
+ * commands, and after them every request that it has sent since.
+ */
 export const isHaltedReply = (body: Uint8Array): boolean => body[0] === haltMarker;
 export const asHalted = (body: Uint8Array): Uint8Array => concatBytes([Uint8Array.of(haltMarker), body]);
 
@@ -60,7 +63,7 @@ export function cutOutcome(outcome: Outcome): Outcome {
  */
 export function encodeOutcomes(outcomes: readonly Outcome[], isTooMuch = false): Uint8Array {
   const body = encodeOrCut(outcomes, isTooMuch, cutOutcome);
-  // The marker of a halted request must fit too.
+  // Require one spare byte, because `haltMarker` may be put in front of the body.
   return body.length < replyBytesMax ? body : encodeOrCut(outcomes, true, cutOutcome);
 }
 

@@ -8,17 +8,22 @@ import { pack, unpack } from '../encoding/msgpack.ts';
 /** A call to a query function. */
 export interface QueryCall {
   readonly tenantId: number;
-  /** Null asks for the kind of each function. */
+  /** The function's name. Null asks for a list of all functions and their kinds instead. */
   readonly name: string | null;
   /** JSON text. */
   readonly input: string;
-  /** As in an Invoke. Since protocol version 4. */
+  /**
+   * A token for this call alone, which replaces the connection's, as in an `Invoke` command. Since protocol version 4.
+   */
   readonly token?: string | undefined;
 }
 
 /** The MessagePack header of a list with three items. */
 const header = 0x93;
-/** The list and its items. A body with more values is refused before they are decoded. */
+/**
+ * The most MessagePack values in a call: the list itself and its four items. A body with more is refused before they
+ * are decoded.
+ */
 const callValues = 5;
 
 export const hasCallToken = (body: Uint8Array): boolean => body[0] === header + 1;

@@ -22,7 +22,10 @@ export interface ServerCodec {
 
 /** An upper bound on the bytes of a message with texts. */
 const textsBytesMax = 65_536;
-/** The weight of a list item, which keeps a frame within its bound on values too. */
+/**
+ * The bytes that each list item counts for when messages are split into frames. It is high enough that a frame within
+ * `frameBytesMax` also stays within `valuesPerFrameMax`.
+ */
 const valueWeight = frameBytesMax / valuesPerFrameMax;
 
 function serverWeight(message: ServerMessage): number {
@@ -83,8 +86,8 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
     return frames;
   };
   /**
-   * The subscribers of a topic and the viewers of a query get the same messages one after another, so these are encoded
-   * once.
+   * Caches the latest encoded frames. The subscribers of a topic and the viewers of a live query are sent the same
+   * messages one after another, which are thus encoded only once.
    */
   let shared:
     | { messages: readonly ServerMessage[]; version: number | undefined; frames: readonly Uint8Array[] }

@@ -44,7 +44,7 @@ const commandIndexes = list(natural, commandsPerRequestMax, 1);
 
 /** Warnings in one status row. A node reports each code at most once, and there are far fewer codes. */
 const warningsMax = 64;
-/** A node remembers no more archives than this, and no more standbys. */
+/** The most archives in a status row, and the most standby archivers of each. A node remembers no more than that. */
 const archiversMax = 64;
 const archive = object({
   location: messageText,

@@ -16,7 +16,7 @@ export interface StateAgreement {
 
 interface Known {
   readonly replica: number;
-  /** By op. */
+  /** The replica's state hashes, by op. */
   readonly hashes: ReadonlyMap<number, string>;
 }
 
@@ -28,7 +28,10 @@ function knownOf({ replica, status, stateHash, stateHashOp, recentHashes = [] }:
   return { replica, hashes };
 }
 
-/** Only the newest common op counts, because a later write can overwrite the row that differed. */
+/**
+ * Returns the newest op for which both replicas have a hash, if those hashes differ, and otherwise an empty list. Older
+ * ops are ignored, because a later write can overwrite the row that differed.
+ */
 function differingOp(a: Known, b: Known): number[] {
   const op = Math.max(...[...a.hashes.keys()].filter((each) => b.hashes.has(each)));
   return a.hashes.get(op) === b.hashes.get(op) ? [] : [op];
@@ -41,7 +44,10 @@ function commonState(known: readonly Known[]): HashAtOp | undefined {
   return states.filter((state) => holders(state) > 1).sort((a, b) => holders(b) - holders(a) || b.op - a.op)[0];
 }
 
-/** A replica differs unless most of the replicas with a hash at `op` have its hash. */
+/**
+ * Compares the replicas that have a hash at `op`. A replica agrees if more than half of them have its hash, and
+ * otherwise differs.
+ */
 function compareAt(op: number, known: readonly Known[]): StateComparison[] {
   const all = known.flatMap(({ hashes }) => hashes.get(op) ?? []);
   return known.flatMap(({ replica, hashes }) => {

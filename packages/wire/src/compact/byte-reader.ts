@@ -32,7 +32,7 @@ export class ByteReader {
     return null;
   }
 
-  /** Passes `length` bytes and returns their offset. They end at `at`. */
+  /** Skips `length` bytes and returns the offset of the first. Afterwards, `at` is their end. */
   take(length: number): number {
     const { at } = this;
     if (length > this.bytes.length - at) this.fail();
@@ -94,8 +94,9 @@ let last = {
 };
 
 /**
- * A reader at `at` in the body, and a view with the reader's offsets. Both cover the body's whole buffer, which
- * successive queries share, so the caller must reject what does not stop exactly at `end`.
+ * Returns a reader positioned at offset `at` of the body, and a DataView that uses the same offsets. Both cover the
+ * body's whole underlying buffer, so that successive queries in that buffer can reuse them. They can therefore read
+ * past the body, and the caller must reject a parse that does not stop exactly at `end`.
  */
 export function viewOf(
   body: Uint8Array,

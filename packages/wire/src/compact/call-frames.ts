@@ -77,7 +77,10 @@ function writeCall(message: Call): void {
   writeBody(body);
 }
 
-/** The frame with space for its header, or null if a message is not a call. */
+/**
+ * Encodes requests and queries as a binary frame, leaving space for its header. Returns null if there is any other kind
+ * of message.
+ */
 export function packCalls(messages: readonly ClientMessage[]): Uint8Array | null {
   let bodyBytes = 0;
   for (const message of messages) {
@@ -112,8 +115,8 @@ function writeChanges({ watch, through, body }: Changes): void {
 }
 
 /**
- * The frame with space for its header, or null unless each message is changes, an outcome or an answer without
- * staleness.
+ * Encodes messages as a binary frame, leaving space for its header. Returns null unless each is a batch of changes, an
+ * outcome, or an answer without `staleForUs`.
  */
 export function packCallReplies(messages: readonly ServerMessage[]): Uint8Array | null {
   let bodyBytes = 0;
@@ -213,13 +216,17 @@ function readAll<T>(body: Uint8Array, read: (reader: ByteReader) => T | null): R
   return ok(messages);
 }
 
-/** Never throws. */
+/** Decodes the body of a frame that `packCalls` made. Never throws. */
 export function unpackCalls(body: Uint8Array): Result<readonly ClientMessage[], WireError> {
-  // One copy of a small frame of queries costs less than a copy of each.
+  // Copy a small frame of queries into a shared buffer as a whole. That costs less than copying each query's body
+  // separately.
   const isInSlab = body.length <= slabBytes && body[1] !== requestTag;
   return readAll(isInSlab ? copyToSlab(body, 0, body.length) : body, (reader) => readCall(reader, isInSlab));
 }
 
-/** Never throws. The replies' bodies are views of one copy of the frame. */
+/**
+ * Decodes the body of a frame that `packCallReplies` made. Never throws. The replies' bodies are views of one copy of
+ * the frame.
+ */
 export const unpackCallReplies = (body: Uint8Array): Result<readonly ServerMessage[], WireError> =>
   readAll(body.slice(), readReply);

@@ -13,17 +13,23 @@ import { compactMarker } from './marker.ts';
 
 const expandedTag = 0xfe;
 const headerBytes = 6;
-/** `other` and `guarded` stand for the next command of the ordinary body. */
+/**
+ * The kinds of item. `other` stands for the next command of the ordinary body. So does `guarded`, which adds a guard:
+ * it identifies the state that the mutation ran on. `call` and `chainedCall` hold a whole call with its changes.
+ */
 const itemTags = { other: 0, guarded: 1, call: 2, chainedCall: 3 } as const;
 
-/** The most that a guard adds to a command of the ordinary body. */
+/**
+ * The most bytes that a guard adds to a command. A guard holds the position and the hash of the state that a mutation
+ * ran on.
+ */
 export const guardBytesMax = 25;
 
 export const isExpandedBody = (body: Uint8Array): boolean => body[0] === compactMarker && body[1] === expandedTag;
 
 /** Builds one body after another. */
 export class ExpandedBodyWriter {
-  /** Without runs, the ordinary body is enough. */
+  /** Whether any mutation's run has been added. If not, the caller can log the ordinary body alone. */
   private hasRuns = false;
   private readonly items = new PackedWriter();
 
@@ -32,7 +38,10 @@ export class ExpandedBodyWriter {
     this.hasRuns = false;
   }
 
-  /** Adds the next command of the ordinary body, with the run that guards it. */
+  /**
+   * Adds an item for the next command of the ordinary body. With `run`, the item also records the state that the
+   * mutation ran on, which replicas check before they apply the command.
+   */
   addOther(run?: LoggedMutation): void {
     this.items.u8(run === undefined ? itemTags.other : itemTags.guarded);
     if (run === undefined) return;
@@ -65,7 +74,7 @@ export class ExpandedBodyWriter {
 }
 
 export interface ExpandedItem {
-  /** Undefined for the next command of the ordinary body. */
+  /** The logged mutation call. Undefined if the item stands for the next command of the ordinary body. */
   readonly call: LoggedCall | undefined;
   readonly isChained: boolean;
   readonly guard: LoggedMutation | undefined;
@@ -94,7 +103,7 @@ export function readExpandedBody(body: Uint8Array): ExpandedBody | null {
   return reader.failed ? null : { ordinary, items };
 }
 
-/** A body with only the first commands. Null if it has no more than that, or is malformed. */
+/** A body with only the first `count` commands. Null if it has at most that many, or is malformed. */
 export function cutExpandedBody(body: Uint8Array, count: number): Uint8Array | null {
   const next = readExpandedBody(body)?.items[count];
   return next === undefined ? null : body.subarray(0, next.at);

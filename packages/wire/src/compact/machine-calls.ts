@@ -6,7 +6,10 @@ const writer = new SlabWriter();
 const text32 = 0xdb;
 /** Bytes of that token and the length. */
 const textHeaderBytes = 5;
-/** Characters of input up to which the slab is faster than msgpackr, which encodes long texts natively. */
+/**
+ * Inputs of up to this many characters are written directly with `SlabWriter`. Longer ones go through msgpackr, whose
+ * native text encoding is then faster.
+ */
 const shortLengthMax = 256;
 
 type InputEncoder = (inputJson: string) => Uint8Array;

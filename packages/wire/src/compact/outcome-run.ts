@@ -12,10 +12,10 @@ const noResult = 0;
 const replaced = 1;
 const inserted = 2;
 const transaction = 3;
-/** A result that a run cannot hold. */
+/** Marks a result that has no one-byte code, so that the reply cannot use this compact form. */
 const other = 4;
 
-/** Reused by each reply. */
+/** A scratch list for the result codes of the reply being encoded, reused to avoid allocations. */
 const codes: number[] = [];
 
 function codeOf(result: CommandResult | null | undefined): number {
@@ -24,7 +24,10 @@ function codeOf(result: CommandResult | null | undefined): number {
   return result.inserted ? inserted : replaced;
 }
 
-/** Null if the outcomes are not such a run. */
+/**
+ * Encodes the outcomes in the compact form described at the top of this file. Returns null if they do not qualify, for
+ * example because one is a rejection.
+ */
 export function encodeOutcomeRun(outcomes: readonly Outcome[], takesTransactions = false): Uint8Array | null {
   const [first] = outcomes;
   if (first?.ok !== true) return null;
@@ -53,7 +56,10 @@ const resultOfCode = (code: number): CommandResult | null =>
 const resultOfLine = (line: string): object =>
   line[0] === '!' ? { error: line.slice(1) || null } : { json: line || null };
 
-/** The outcomes of an unpacked reply. Null if it is not a well-formed run. */
+/**
+ * Decodes a reply in the compact form `[first position, op, timestamp, results]`. Returns null if `fields` is not in
+ * that form.
+ */
 export function outcomesOfRun(fields: readonly unknown[]): readonly Outcome[] | null {
   const [first, op, timestamp, results] = fields;
   if (typeof results !== 'string') return outcomesOfCodes(fields);
@@ -68,7 +74,7 @@ export function outcomesOfRun(fields: readonly unknown[]): readonly Outcome[] | 
   }));
 }
 
-/** Decodes a run of outcomes in a reply that is not a machine's. */
+/** Like `outcomesOfRun`, but only for results given as bytes. A custom state machine sends text instead. */
 export function outcomesOfCodes(fields: readonly unknown[]): readonly Outcome[] | null {
   const [first, op, timestamp, results] = fields;
   if (fields.length !== 4 || !isNatural(first) || !isNatural(op) || !isNatural(timestamp)) return null;

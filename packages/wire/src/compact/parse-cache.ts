@@ -6,7 +6,10 @@ const inputBytesMax = 2_048;
 interface Entry<T> {
   readonly input: Uint8Array;
   readonly parsed: T;
-  /** The slot of the input that followed it last time. The shapes of a call come in a fixed order. */
+  /**
+   * The slot of the input that was looked up after this one last time. It is tried first, because repeated calls look
+   * up their shapes in the same order.
+   */
   nextSlot: number;
 }
 

@@ -37,7 +37,10 @@ export const msgpackItemBytes = 5;
 
 const bodies = /* @__PURE__ */ new SlabWriter();
 
-/** The index of a shaped call's heading, or -1 after adding it. */
+/**
+ * Returns the index of the call's heading (its list of shapes) among those already in the body. If the heading is new,
+ * appends its id to `ids` and returns -1.
+ */
 function findOrAddShapes(ids: number[], call: Uint8Array): number {
   const id = headingId(call);
   const index = ids.indexOf(id);
@@ -91,24 +94,33 @@ export class Unvalidated {
 }
 
 export interface CompactBody {
-  /** All but those in MessagePack are valid. Their fields, and all byte strings, are views of the body. */
+  /**
+   * The decoded commands. Those sent as MessagePack are still `Unvalidated`, and the rest are valid. Their packed
+   * fields and all byte strings are views of the body.
+   */
   readonly commands: readonly (ParsedCommand | Unvalidated)[];
   /** An estimate of the memory that the commands keep alive. */
   readonly heapBytes: number;
-  /** The bytes that the shaped calls stand for. */
+  /** The size that the shaped calls would have with each shape written out at each use. */
   readonly expandedBytes: number;
   /** True at the index of each shaped command that is chained. */
   readonly chained: readonly boolean[] | undefined;
 }
 
-/** Heap bytes of a command with its fields, and of the names in each byte of a shape. */
+/**
+ * Estimates of heap use: the bytes for one command with its fields, and the bytes of decoded names per encoded byte of
+ * a shape.
+ */
 const commandHeapBytes = 256;
 const shapeHeapBytesPerByte = 16;
-/** Heap bytes of a shaped command, precondition or row, and of expanded options and conditions for each byte. */
+/**
+ * Estimates of heap use: the bytes for one shaped command, precondition or row, and the bytes of decoded options and
+ * conditions per encoded byte.
+ */
 const itemHeapBytes = 400;
 const decodedHeapBytesPerByte = 32;
 
-/** Deterministic, and never throws. */
+/** Decodes a compact request body. It is deterministic, and never throws. */
 export function readCompactBody(body: Uint8Array, version: number, valuesMax: number): Result<CompactBody, WireError> {
   const data = new DataView(body.buffer, body.byteOffset, body.length);
   const calls = version >= features['shaped-calls'] && isShaped(body) ? new CallReader(body, data) : null;

@@ -54,7 +54,9 @@ function readRow(reader: ByteReader, { names, isJson }: Columns): Row {
   return row;
 }
 
-/** Never throws. Answers with the same columns share their `types`. */
+/**
+ * Decodes the answer to a read by primary key. Never throws. Answers with the same columns share one `types` object.
+ */
 export function decodeRowAnswer(body: Uint8Array): Result<TypedAnswer, WireError> {
   const reader = new ByteReader(body, 1);
   const from = reader.take(reader.u16());

@@ -13,7 +13,10 @@ import { SlabWriter } from '../slabs/slab-writer.ts';
 // The body of a shaped query is:
 //   `compactMarker` · `shapedTag` · heading · values
 
-/** The second byte of a shaped call or body. No call of version 2 has it, because its shape would be too long. */
+/**
+ * The second byte of a shaped call or body. It cannot be confused with a compact call of protocol version 2, where this
+ * byte starts a 16-bit length that is never so large.
+ */
 export const shapedTag = 0xff;
 
 const expandedAt = 2;
@@ -26,7 +29,7 @@ export const isShaped = (bytes: Uint8Array): boolean => bytes[0] === compactMark
 
 const u32At = (call: Uint8Array, at: number): number => i32At(call, at) >>> 0;
 
-/** What the call counts for towards the limit of a request. */
+/** The call's size with each shape written out at each use. This is what counts towards the size limit of a request. */
 export const expandedBytes = (call: Uint8Array): number => u32At(call, expandedAt);
 export const headingId = (call: Uint8Array): number =>
   u32At(call, headingIdAt) * 0x1_0000_0000 + u32At(call, headingIdAt + 4);

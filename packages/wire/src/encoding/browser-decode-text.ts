@@ -4,7 +4,10 @@ declare const TextDecoder: new (label: string, options: object) => { decode(byte
 
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Accepts the same bytes as `decodeUtf8`, which a browser bundle then leaves out. */
+/**
+ * Decodes UTF-8 with the browser's `TextDecoder`. It accepts the same bytes as `decodeUtf8`, so a browser bundle can
+ * leave that function out.
+ */
 export const decodeText: DecodeText = (bytes, start, end) => {
   try {
     return decoder.decode(bytes.subarray(start, end));

@@ -3,7 +3,10 @@ import { wireError } from '../wire-error.ts';
 import { readPlain } from './plain-reader.ts';
 import type * as onNode from './unpack-message.ts';
 
-/** Accepts the same bytes as on Node. Only msgpackr needs a scan first, so a browser bundle leaves that out. */
+/**
+ * The browser's `unpack`, which accepts the same bytes as the one for Node.js. `readPlain` validates as it reads, so
+ * the bundle can leave out the separate scan that msgpackr needs.
+ */
 export const unpack: typeof onNode.unpack = (bytes, valuesMax) => {
   try {
     return ok(readPlain(bytes, true, valuesMax));

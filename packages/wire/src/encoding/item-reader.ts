@@ -1,7 +1,10 @@
 // Tokens of MessagePack.
 export const nil = 0xc0;
 export const float64 = 0xcb;
-/** MessagePack's tokens for 8 bits. The next two values after each are its tokens for 16 and 32 bits. */
+/**
+ * MessagePack's tokens for an 8-bit unsigned integer, and for a string with an 8-bit length. Adding 1 or 2 to either
+ * gives the token for 16 or 32 bits.
+ */
 export const uint8 = 0xcc;
 export const text8 = 0xd9;
 
@@ -28,7 +31,7 @@ export class ItemReader {
     return this.at <= this.bytes.length ? floatBits.getFloat64(0) : Number.NaN;
   }
 
-  /** Passes a text, and returns the offset of its first byte. */
+  /** Skips a string, and returns the offset of its first byte. Afterwards, `at` is its end. */
   text(): number {
     const token = this.byte();
     const length = token >= 0xa0 && token < nil ? token - 0xa0 : this.sized(token - text8);

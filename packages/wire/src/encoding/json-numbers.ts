@@ -6,7 +6,7 @@ const doubleDigitsMax = 17;
 /** The most that `toPrecision` prints. */
 const printedDigitsMax = 100;
 
-/** A number without an exponent that is no longer than this always survives. */
+/** A number of at most this many characters and without an exponent always keeps its value as a double. */
 const safeLengthMax = 15;
 
 /**
@@ -25,9 +25,9 @@ function decimalOf(number: string): readonly [digits: string, exponent: number] 
 }
 
 /**
- * Whether a double keeps the value of a JSON number: it is printed with that value again. A fraction may also be the
- * double's own first 16 or 17 digits, such as 0.10000000000000001, or more with an exponent, as NumPy prints them. An
- * integer may not, because it may be an id.
+ * Whether a JSON number keeps its value as a double, which means that printing the double gives that value again. A
+ * fraction also passes if it is the double printed to 16 or 17 digits, such as 0.10000000000000001, or to more digits
+ * with an exponent, as NumPy prints it. An integer gets no such allowance, because it may be an id.
  */
 export function fitsDouble(number: string): boolean {
   const value = Number(number);

@@ -5,12 +5,12 @@ import { Packr, RESERVE_START_SPACE } from 'msgpackr/pack';
 // `msgpackr/pack` never loads msgpackr's native add-on. The add-on returns a body's texts as slices of one string, so
 // retaining one text would retain them all.
 
-// A member named `toJSON` is data, not a method.
+// `useToJSON` is off, because a member named `toJSON` is user data and must not be called as a method.
 const options = { useRecords: false, useToJSON: false, copyBuffers: true, encodeUndefinedAsNil: true };
 const packr = new Packr(options);
 /**
- * Only for maps of more than 65,535 members, which `packr` refuses. It encodes small maps differently from stored
- * replies.
+ * An encoder for maps of more than 65,535 members, which `packr` refuses. It is only a fallback, because it encodes
+ * small maps differently, and the bytes of stored replies must not change.
  */
 const wide = new Packr({ ...options, variableMapSize: true });
 

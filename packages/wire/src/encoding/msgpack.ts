@@ -144,8 +144,8 @@ interface Scanned {
 }
 
 /**
- * Returns the problem unless the bytes start with a plain MessagePack value. Protocol version 1 can hash these
- * texts.
+ * Checks that the bytes start with a plain MessagePack value, and measures it. Returns a message if they do not. Do not
+ * reword those messages: protocol version 1 can store them in replies, which replicas hash.
  */
 function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
   let marked = false;

@@ -37,7 +37,10 @@ type ObjectOf<F extends Fields> = { [Name in Exclude<keyof F, OptionalName<F>>]:
 };
 type Variant = ObjectRule & Typed<unknown> & { readonly fields: { readonly type: { readonly value: string } } };
 
-/** `T` may be a branded type: the brand is the proof that the value passed. */
+/**
+ * A schema for an integer between `min` and `max`. `T` may be a branded number type, since only values that pass this
+ * check get the brand.
+ */
 export const integer = <T extends number = number>(min = 0, max = Number.MAX_SAFE_INTEGER): Schema<T> => ({
   kind: 'integer',
   min,
@@ -51,7 +54,10 @@ export const literal = <const T extends string>(value: T): Schema<T> & { readonl
   kind: 'literal',
   value,
 });
-/** With a `fallback`, any other value is read as that one. */
+/**
+ * A schema for one of the given strings. If `fallback` is given, any other value is parsed as `fallback` instead of
+ * failing.
+ */
 export const oneOf = <const T extends string>(values: readonly T[], fallback?: NoInfer<T>): Schema<T> => ({
   kind: 'oneOf',
   values,
@@ -84,7 +90,10 @@ export const custom = <T>(description: string, test: (value: unknown) => boolean
   test,
 });
 
-/** Identical types, optional fields included, not only assignable ones. Only `readonly` may differ. */
+/**
+ * True if schema `S` parses to exactly the type `Contract`, including which fields are optional. Being assignable is
+ * not enough. Only `readonly` may differ.
+ */
 export type Describes<S extends Typed<unknown>, Contract> =
   (<T>() => T extends Writable<Infer<S>> ? 1 : 2) extends <T>() => T extends Writable<Contract> ? 1 : 2 ? true : false;
 type Writable<T> = T extends string | number | boolean | bigint | null | undefined | Uint8Array
@@ -97,7 +106,7 @@ export const prove = <Proof extends true>(proof: Proof): Proof => proof;
 
 class Mismatch {
   readonly path: (string | number)[] = [];
-  /** Null for a field that should be absent. */
+  /** The rule that the value failed. Null for a field that should be absent. */
   readonly rule: Rule | null;
 
   constructor(rule: Rule | null) {

@@ -51,7 +51,8 @@ function toVersion1(message: ServerMessage): ServerMessage {
   if (reason === 'disk-full')
     return { type: 'reply', reply: { ...message.reply, refusal: { reason, retryAfterMs, view, primary } } };
   if (reason !== 'heap-full') return message;
-  // Only `invalid` makes a version 1 client fail the calls at once, with the node's message.
+  // Report a full heap as `invalid`. That is the only reason for which a version 1 client fails the calls at once and
+  // shows the node's message.
   const text = `QuotaExceeded: ${problem}. The whole batch was refused; send deletes apart from other writes.`;
   const refusal = { reason: 'invalid', retryAfterMs, view, primary, message: text } as const;
   return { type: 'reply', reply: { ...message.reply, refusal } };

@@ -48,7 +48,10 @@ function parseLayout(encoded: Uint8Array): Layout | null {
 
 const layouts = /* @__PURE__ */ new ParseCache(parseLayout);
 
-/** Reads what follows the marker. Like the other readers, it returns null for malformed input. */
+/**
+ * Reads a call's heading, starting after `compactMarker`. Like the other readers here, it returns null for malformed
+ * input.
+ */
 export function readHeading(reader: ByteReader): Heading | null {
   const length = reader.u16();
   const tenantId = reader.natural();

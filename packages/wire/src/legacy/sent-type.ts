@@ -1,7 +1,7 @@
 import type { ColumnType } from '@kimberlite/language';
 
 /**
- * The type that a compact answer or a watch message names for a column. Released clients reject a type that they do not
- * know, and every client passes these two on as strings.
+ * The column type to send in a compact answer or a watch message. `decimal` and `uuid` are sent as `text`, because
+ * released clients reject a type that they do not know, and every client returns such values as strings anyway.
  */
 export const sentType = (type: ColumnType): ColumnType => (type === 'decimal' || type === 'uuid' ? 'text' : type);

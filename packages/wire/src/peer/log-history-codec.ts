@@ -1,6 +1,7 @@
 import { type Checksum, type FixedReader, FixedWriter, replicasMax } from '@kimberlite/base';
 import { type LogHistory, viewSpansMax } from '@kimberlite/vsr';
 
+// The byte layout of a `LogHistory`:
 // old copy u8 · marks u8 · spans u8, then per mark replica u8 · incarnation u32 · log view u64 · op u64,
 // then per span view u64 · first u64 · its id 16 · last u64.
 const markBytes = 1 + 4 + 8 + 8;

@@ -168,13 +168,16 @@ function encodeVitals(writer: FixedWriter, vitals: Vitals, version: number): voi
       .u8(space.isFreeing ? 1 : 0);
 }
 
-/** Log view u64 · inherited op u64 · history. It ends its message, and may be absent. */
+/**
+ * Encodes a log summary as log view u64 · inherited op u64 · history. It is the last field of its message, so it can be
+ * omitted.
+ */
 function encodeSummary(summary: LogSummary | undefined, version: number): readonly Uint8Array[] {
   if (summary === undefined || !isInForce('log-summaries', version)) return [];
   return [new FixedWriter(16).u64(summary.logView).u64(summary.inherited).bytes, encodeLogHistory(summary)];
 }
 
-/** The fixed part, and the bytes that follow it. */
+/** Writes the message's fixed-size fields to `writer`, and returns the byte strings that follow them. */
 function encodeParts(message: Message, writer: FixedWriter, version: number): readonly Uint8Array[] {
   switch (message.type) {
     case 'prepare':
@@ -388,7 +391,7 @@ class MessageReader {
     this.fail(`${length} segments exceed the limit of ${segmentsPerMessageMax}`);
     return [];
   }
-  /** Copied out of the frame. */
+  /** Reads a segment after its 32-bit length, and returns a copy that does not keep the frame alive. */
   segment(): Uint8Array {
     const length = this.fields.u32();
     if (length <= Math.min(segmentBytesMax, this.fields.remaining)) return new Uint8Array(this.fields.raw(length));

@@ -23,7 +23,7 @@ export interface PeerSighting {
 /** What decides where the primary role belongs. */
 export interface ZoneProfile {
   readonly zone: string | null;
-  /** Best first. Empty if the sender prefers none. */
+  /** The zones in which the sender prefers the primary to be, best first. Empty if it has no preference. */
   readonly primaryZones: readonly string[];
   /** Whether the sender could serve as the primary now. */
   readonly isFit: boolean;

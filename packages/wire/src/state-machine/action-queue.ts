@@ -35,7 +35,8 @@ export interface ActionQueue<State> {
   /** The ids of the ready runs of one action, the longest due first. */
   readonly readyRuns: (state: State, tenantId: number, name: string) => Iterator<string, undefined>;
   /**
-   * The log time before which none of the tenant's actions may begin. If it is infinite, an effect announces its end.
+   * The log time before which none of the tenant's actions may begin. If it is infinite, there is no need to poll: an
+   * effect that `wokenBy` recognises follows when they may begin again.
    */
   readonly heldUntil: (state: State, tenantId: number) => number;
   /** The started action with this id. Undefined if there is none, or if the tenant has moved away. */

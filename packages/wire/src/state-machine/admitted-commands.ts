@@ -3,7 +3,8 @@ import type { ParsedCommand } from '@kimberlite/kernel';
 import { type Body, readCommands } from '../client/commands.ts';
 
 /**
- * The cache's size in heap bytes. Only a full queue of small rows exceeds it, and some of those are then decoded again.
+ * The most heap bytes for the cache of decoded commands. Only a full request queue of small rows needs more, and the
+ * evicted requests are then decoded again when they are applied.
  */
 const heapBytesMax = 4 * requestQueueBytesMax;
 /** The share of a small heap that the cache may take. */
@@ -16,7 +17,10 @@ interface Entry {
 
 export interface RequestContent {
   readonly commands: readonly ParsedCommand[];
-  /** The size to estimate costs by: that of the body, or what its shaped calls stand for. */
+  /**
+   * The size from which costs are estimated: the body's length, or the size of its shaped calls when written out in
+   * full.
+   */
   readonly bytes: number;
   /** The heap that the decoded commands take, which grows with the number of their values. */
   readonly heapBytes: number;

@@ -29,7 +29,10 @@ const fixedBytes = 16;
 
 const writer = new SlabWriter();
 
-/** The places of the columns to show. Null if `select` names an unknown one. */
+/**
+ * The indexes of the selected columns in a stored row, with negative values for `$version` and `$expiresAt`. Null if
+ * `select` names an unknown column.
+ */
 function shownPlaces({ columns, places }: Table, select: readonly string[] = []): readonly number[] | null {
   const shown: number[] = [];
   if (select.length === 0) {
@@ -79,7 +82,10 @@ function writeCells(table: Table, row: RowView, shown: readonly number[]): void 
 interface Layout {
   readonly select: KeyRead['select'];
   readonly shown: readonly number[];
-  /** Whether it shows the first columns in their order, so that their cells are one range of a row. */
+  /**
+   * Whether the selection is the table's first columns in their stored order. Their cells can then be copied from a row
+   * as one range.
+   */
   readonly isPrefix: boolean;
   /** The answer's bytes before its position. */
   readonly heading: Uint8Array;
@@ -93,7 +99,10 @@ function headingOf(shown: readonly Column[]): Uint8Array {
 
 const noRowHeading = headingOf([]);
 
-/** The latest layouts of each table, by its columns. The calls of one shape share their `select`. */
+/**
+ * Caches each table's latest layouts, keyed by its list of columns. A layout is found by the identity of `select`,
+ * because reads of the same shape share that array.
+ */
 const layouts = new WeakMap<Table['columns'], readonly Layout[]>();
 /** Bounds the memory per table. Few applications read one table in more ways. */
 const layoutsPerTableMax = 8;
@@ -110,7 +119,8 @@ function layoutOf(table: Table, select: Layout['select']): Layout | null {
 }
 
 /**
- * Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest.
+ * Answers a read by primary key. Returns null unless it names a whole primary key and known columns of a table. The
+ * caller then runs it as an ordinary query.
  */
 export function answerGet(state: KernelState, { tenantId, table: name, key, select }: KeyRead): Uint8Array | null {
   if (movedProblem(state, tenantId) !== undefined) return null;

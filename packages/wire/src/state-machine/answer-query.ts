@@ -22,12 +22,18 @@ import { answerGet } from './answer-get.ts';
 
 // Reads outside the log. The replica measures their work in entries, each worth about a lookup by key.
 
-/** The kernel's units of work, and bytes of a query to decode, that take as long as an entry. */
+/**
+ * Conversions to entries, the unit in which the replica measures queries: this many of the kernel's units of work, or
+ * this many bytes of a query to decode, count as one entry.
+ */
 const workPerEntry = 8;
 const bytesPerEntry = 100;
 /** A read of an earlier state must look through the commands applied since. This many commands count as one entry. */
 const laterCommandsPerEntry = 64;
-/** The most later commands that a read is charged for. They are counted by position, and a restore skips positions. */
+/**
+ * The most later commands that a read is charged for. A cap is needed because their number is taken from the difference
+ * in positions, and positions jump ahead after a restore.
+ */
 const laterCommandsMax = 65_536;
 /** Entries that a read by primary key counts for: the query and its row. */
 const getEntries = 2;

@@ -14,7 +14,7 @@ const body = z.tuple([z.object({ type: z.literal(type), clockUs: z.number().int(
 export const firstCommand = (state: KernelState): ((clockUs: number) => Uint8Array) | null =>
   state.restored?.isPending === true ? (clockUs) => pack([{ type, clockUs }]) : null;
 
-/** Null if the request is any other command. */
+/** Applies a restored cluster's `FinishRestore` command. Returns null if the request is any other command. */
 export function applyFirstCommand(state: KernelState, request: AppliedRequest): Applied<KernelState> | null {
   if (request.client !== systemClient || (state.restored?.cluster ?? null) === null) return null;
   const commands = decodeCommands(request.body);

@@ -34,11 +34,17 @@ type Growth<State> = (
 export interface HeapModel<State> {
   /** The budget in use, including the part that can be reclaimed, and the budget. */
   readonly budget: (state: State) => { readonly usedBytes: number; readonly budgetBytes: number };
-  /** Heap that the state will take without any further write. Takes milliseconds. */
+  /**
+   * The heap bytes that the state will still add without any further write, as unfinished builds complete. Computing it
+   * takes milliseconds.
+   */
   readonly pendingBytes: (state: State) => number;
   /** An estimate of the budget that unfinished builds will still take. */
   readonly pendingBudgetBytes: (state: State) => number;
-  /** Changes when the state starts a build, which raises the pending bytes. */
+  /**
+   * An id that changes when the state starts a background build, such as of an index. Cached results of `pendingBytes`
+   * and `pendingBudgetBytes` are then too low.
+   */
   readonly newestBuild: (state: State) => string | undefined;
   /** What a request may add to the heap. */
   readonly growth: Growth<State>;

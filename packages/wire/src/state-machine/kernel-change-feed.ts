@@ -42,7 +42,7 @@ const topicOf = (tenantId: number): Topic => `changes/${tenantId}`;
 
 const hasMore = ({ position }: KernelState, next: ChangePlace): boolean => next.through < position;
 
-/** Validation has bounded the depth. */
+/** Counts the values in a condition. The recursion is safe, because validation has limited the depth. */
 function valuesIn(where: unknown): number {
   if (typeof where !== 'object' || where === null || where instanceof Uint8Array) return 1;
   return Object.values(where).reduce((sum: number, member) => sum + valuesIn(member), 0);
@@ -125,7 +125,10 @@ class ChangeDetector implements ChangeReader<KernelState> {
   }
 }
 
-/** The reader of a live call, whose own heap bytes are `ownerBytes`. Its batches are empty. */
+/**
+ * Creates a reader that detects changes to what a live query has read. Its batches have no content, because they only
+ * trigger a new run. `ownerBytes` is the query's own heap use, which is added to the reader's.
+ */
 export const changeDetector = (
   tenantId: number,
   filters: readonly ChangeFilter[],

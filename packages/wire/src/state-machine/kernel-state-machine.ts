@@ -91,7 +91,10 @@ type When = Pick<AppliedRequest, 'op' | 'timestamp'>;
 
 const invalid = (message: string): KernelError => ({ code: 'InvalidCommand', message, retryable: false, path: '' });
 
-/** Every command takes a position, even a rejected one. Only the state's header changes. */
+/**
+ * Advances the position, op and timestamp for a rejected command, and changes no data. Every command takes a position,
+ * even a rejected one.
+ */
 function passOver(state: KernelState, { op, timestamp }: When): KernelState {
   return { ...state, position: state.position + 1, op, timestamp };
 }
@@ -110,7 +113,9 @@ interface Run {
   readonly forks: KeptForks | undefined;
   readonly textWork: LongTextWork;
   readonly meter: UsageMeter | undefined;
-  /** Whether the primary has proposed the request itself, so that its commands are not calls. */
+  /**
+   * Whether the primary has proposed the request itself. Its commands then do not count as calls in a tenant's usage.
+   */
   readonly isSystem: boolean;
   readonly outcomes: Outcome[];
   /** The tenant of each outcome with returned rows, by its index. */
@@ -132,8 +137,9 @@ interface Run {
 }
 
 /**
- * Whether the outcome of a chained command halts its request. Only a call to a function can, which the log holds as a
- * Transaction with a `result` or as the original Invoke.
+ * Whether the outcome of a chained command halts its request, so that the remaining commands do not run and the client
+ * resends them. Only a function call can halt a request. The log holds one as a Transaction with a `result`, or as the
+ * original Invoke.
  */
 export function isHalting(command: Parsed, outcome: Outcome, version: number): boolean {
   if (outcome.ok || !isInForce('halted-requests', version)) return false;
@@ -161,7 +167,8 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   const { op, timestamp } = when;
   const { version, chained, sender, rowsMax, costs } = run;
   const sealed = run.forks?.sealedRunsOf(op);
-  // A dry run is not optimistic, because a batch that starts again would blur the costs of its commands.
+  // In a dry run, omit `caution`, so that transactions get savepoints. Without them a rejection restarts the batch, and
+  // the repeated work would distort the measured cost of each command.
   const caution = costs === undefined ? run.staleRuns.caution : undefined;
   const onTextWork = (work: number): void => run.textWork.add(op, work);
   const batch = new OptimisticBatch(run.state, run.outcomes.at(-1), onTextWork, sealed, caution);
@@ -224,7 +231,10 @@ function applyQuery(run: Run, command: QueryCommand, when: When, session: Sessio
   run.outcomes[run.outcomes.length - 1] = isTooMuch(run) ? cutOutcome(answered) : answered;
 }
 
-/** Whether the cursors alone fill the reply. It then carries no answers, and further ones are not kept. */
+/**
+ * Whether the queries' cursors alone exceed the size limit of a reply. Every query result in the reply is then replaced
+ * by an error, so further results need not be kept.
+ */
 const isTooMuch = ({ cursorBytes }: Run): boolean => cursorBytes > replyBytesMax;
 
 function reject(run: Run, error: KernelError, when: When): void {
@@ -366,8 +376,8 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   /** The commands of a request that is in the log but not applied. */
   readonly loggedOf: (request: Sent & Pick<AppliedRequest, 'client'>, version: number) => Result<Logged, WireError>;
   /**
-   * Whether the tenant's next op must check its mutations' reads one by one, because a guard has failed lately (see
-   * `StaleRuns`). Ask once per op.
+   * Whether the tenant's next op must check its mutations' reads one by one, instead of by one hash of the tenant's
+   * state. That is so if such a hash check has failed lately (see `StaleRuns`). Call it once per op.
    */
   readonly mustCheckReads: (tenantId: number, timestamp: number) => boolean;
   /** The forks of the state on which the primary has run mutations, kept until their ops are applied. */
@@ -432,8 +442,8 @@ export function createKernelStateMachine({
         const applied =
           applyFirstCommand(state, request) ??
           apply(state, request, admitted.cached(request.checksum), staleRuns, textWork, meter, forks);
-        // Remove the request from the cache only after it is applied, because a request that lacks a segment is applied
-        // again.
+        // Remove the request from the cache only after it is applied, because `apply` may throw for a missing segment,
+        // and is then called again.
         admitted.take(request.checksum);
         forks.release(request.op, applied.state.position);
         return applied;

@@ -1,6 +1,7 @@
 /**
- * The work in text indexes after which an op may go on for longer than the failure timeout. It is above that of a
- * build's background slice and of a tenant's turn of expiries, so that those do not keep delaying failure detection.
+ * Once an op has done this much work in text indexes, it is reported as one that may outlast the failure timeout. A
+ * background slice of an index build and one tenant's batch of expiries stay below this, so that routine work does not
+ * keep delaying failure detection.
  */
 const announcedWorkMin = 32_768;
 

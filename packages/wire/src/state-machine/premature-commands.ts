@@ -15,8 +15,9 @@ import { encodeOutcomes } from '../client/outcomes.ts';
 import { isShaped } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/marker.ts';
 
-// Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that
-// does not know it. Only the reply that the primary sends gives the real reason.
+// Every replica rejects a command that needs a protocol version that is not in force. The stored error is the one that
+// an older release gives, so that all replicas store the same bytes. Only the reply that the primary sends explains
+// that an upgrade is needed.
 
 /** Whether the version in force cannot read the form of this body. */
 export const isPremature = (body: Uint8Array, version: number): boolean =>

@@ -54,15 +54,18 @@ export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: 
 }
 
 /**
- * The group of revocations while a fence may hold them. In group 0 they would use up the queue share of the movers'
- * steps.
+ * The queue group of token revocations while they may have to wait for a tenant's move. In group 0, waiting revocations
+ * could use up the queue capacity that the move's own commands need.
  */
 const heldGroup = -1;
 
 const fencedBy = (command: ClientCommand): number | never[] =>
   command.type === 'MoveTenant' && command.step === 'fence' && command.forMs > 0 ? command.tenantId : [];
 
-/** Adds the fences that a request must wait for, and those that it begins. */
+/**
+ * Adds to `load` the tenants whose fences the request must wait for, and those that it fences itself. A fence pauses a
+ * tenant's writes during its move to another cluster.
+ */
 function withFences(state: KernelState, commands: readonly ClientCommand[], load: RequestLoad): RequestLoad {
   const { group } = load;
   if (
@@ -71,8 +74,8 @@ function withFences(state: KernelState, commands: readonly ClientCommand[], load
     )
   )
     return load;
-  // Make a revocation wait for the fences of all leaving tenants. It changes their digests, so a steady flow of
-  // revocations would outdate each copy before its tenant could be released.
+  // Make a revocation wait while any tenant that is moving away is fenced. A revocation changes the digest by which
+  // such a tenant's copy is verified, so a steady flow of them could keep the move from ever finishing.
   const leaving = commands.some(({ type }) => type === 'RevokeTokens') ? leavingTenants(state) : [];
   const groups = [...new Set([...commands.map(groupOf), ...leaving])];
   const fences = commands.flatMap(fencedBy);

@@ -1,14 +1,16 @@
 import { type Caution, type KeptForks, type KernelError, type Parsed, runOf, tenantsMax } from '@kimberlite/kernel';
 
 /**
- * How long a tenant's mutations go without a guard after one has failed: several round trips of the calls that run
- * again.
+ * After a check of a tenant's state hash has failed, its mutations have their reads checked one by one for this long.
+ * It covers several round trips of the calls that must run again.
  */
 const unguardedUs = 500_000;
 
 /**
- * The tenants whose guards have failed lately. Any change to a tenant fails a guard, so whatever the primary cannot
- * foresee could starve its mutations. Their reads are therefore checked one by one for a while. This is not replicated.
+ * The tenants whose guards have failed lately. A guard is the hash of the tenant's state that a mutation ran on, which
+ * replicas check before they apply its writes. Any change to the tenant that the primary did not foresee fails the
+ * guard, so repeated changes could starve its mutations. After a failure, their reads are therefore checked one by one
+ * for a while. This is not replicated.
  */
 export class StaleRuns {
   /**
@@ -31,7 +33,10 @@ export class StaleRuns {
     this.failedAt.set(command.tenantId, timestamp);
   }
 
-  /** Whether the tenant's next op should do without guards. That holds for at least one op, however late it comes. */
+  /**
+   * Whether the tenant's next op should check its mutations' reads one by one. After a failed guard this returns true
+   * at least once, however much time has passed.
+   */
   take(tenantId: number, timestamp: number): boolean {
     const failedAt = this.failedAt.get(tenantId);
     if (failedAt !== undefined && timestamp - failedAt > unguardedUs) this.failedAt.delete(tenantId);

@@ -22,8 +22,8 @@ import { packStable } from '../encoding/stable-msgpack.ts';
 
 // What the session table keeps of a reply from protocol version 2. A reply without rejections or returned rows is
 // stored as it is sent. Any other is stored as a marker byte and the same list, with each error replaced by its kind
-// and arguments, and with the tenant's id after each result that has returned rows. That of a halted request has its
-// marker before either form.
+// and arguments, and with the tenant's id after each result that has returned rows. If the request was halted,
+// `haltMarker` precedes either form.
 
 /** MessagePack never uses this byte, so no reply on the wire starts with it. */
 const marker = 0xc1;
@@ -76,8 +76,8 @@ function readOutcome(item: unknown): Outcome | null {
 }
 
 /**
- * Reads a stored reply of any protocol version. Null if it is damaged, or a run of outcomes, which holds no tenant's
- * data.
+ * Reads a stored reply of any protocol version. Returns null if it is damaged, or in the compact form of
+ * compact/outcome-run.ts, which holds no tenant's data.
  */
 function readReply(stored: Uint8Array): { readonly outcomes: readonly Outcome[]; readonly owners: Owners } | null {
   const items = unpack(stored[0] === marker ? stored.subarray(1) : stored);

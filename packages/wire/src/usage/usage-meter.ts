@@ -11,16 +11,19 @@ import { type Usage, Work, type WorkCaller } from './work.ts';
 import { queryOfGet } from '../compact/key-query.ts';
 
 /**
- * One read by key in this many is timed, and stands for the others. It is prime, so that callers who take turns are all
- * timed.
+ * Only one in this many reads by key is timed, and its time is scaled up to cover the others. The number is prime, so
+ * that callers who alternate regularly are all sampled.
  */
 const getsPerSample = 31;
 /**
- * The longest sample that is believed. A longer one includes a pause of the process, which scaling the sample up would
- * multiply.
+ * The cap on one timed read by key. A longer time must include a pause of the process, which would be multiplied when
+ * the sample is scaled up.
  */
 const sampleMsMax = 0.25;
-/** Finished searches that wait for their writes: as many as a primary runs at once. */
+/**
+ * The most prefetches whose cost is remembered until their write is applied: as many searches as a primary runs at
+ * once.
+ */
 const searchesMax = 16;
 
 export interface UsagePorts {
@@ -115,7 +118,10 @@ export class UsageMeter implements Tracer {
     if (get.untilSample === 1) get.startedMs = this.ports.nowMs();
   }
 
-  /** Counts a read by key, which is too quick to read the clock for. Its wait for the disk is exact. */
+  /**
+   * Counts a finished read by key. Such reads are too quick to time each one, so their processor time is sampled. Their
+   * wait for the disk is counted exactly.
+   */
   endGet(read: KeyRead, caller: WorkCaller | undefined): void {
     const { get, ports } = this;
     const { reads, readUs } = ports.segments();
@@ -136,7 +142,10 @@ export class UsageMeter implements Tracer {
     ports.slow(work);
   }
 
-  /** Times the prefetch that precedes a write. The tenant's next write continues its work. */
+  /**
+   * Wraps the steps of a write's prefetch so that they are timed. Their cost is added to that of the tenant's next
+   * write.
+   */
   prefetching<S>(tenantId: number, steps: readonly PrefetchStep<S>[]): readonly PrefetchStep<S>[] {
     if (tenantId === 0) return steps;
     const work = new Work('write', tenantId);
@@ -176,7 +185,10 @@ export class UsageMeter implements Tracer {
     this.continueRequest(work);
   }
 
-  /** Counts a command, unless it is crowded out and so will be sent again. */
+  /**
+   * Counts a command as a call, unless it was rejected only because earlier commands had used up a limit of the request
+   * or op. The client resends such a command, and it counts then.
+   */
   afterCommand(error: KernelError | undefined): void {
     if (error !== undefined) {
       if (isCrowdedOut(error) || this.current === null) return;

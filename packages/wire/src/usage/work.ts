@@ -21,10 +21,13 @@ export class Work {
   caller: WorkCaller | undefined;
   tookMs = 0;
   misses = 0;
-  /** The function, once the module is known to have it, and the parts of a batch. */
+  /**
+   * `name` is the called function, set once the module is known to have it. `parts` names the functions in a `_batch`
+   * call.
+   */
   name: string | undefined = undefined;
   parts: Set<string> | undefined = undefined;
-  /** The whole request of a write. */
+  /** For a write, all commands of its request, including those of other tenants. */
   commands: readonly Result<Parsed, KernelError>[] | undefined = undefined;
   /** The latest query, and the costliest ones before it. */
   queries: QueryTrace[] | undefined = undefined;
