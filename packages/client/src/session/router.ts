@@ -236,7 +236,7 @@ export class Router {
 
   /**
    * For each tenant whose search has just begun, sets aside the calls that can simply be sent again elsewhere. Writes
-   * that were already sent must wait for their outcomes. One pass covers all these tenants.
+   * and linearizable reads that were already sent must wait for their results. One pass covers all these tenants.
    */
   #begin(): void {
     const begun = new Map<number, Call[]>();

@@ -58,7 +58,7 @@ export type SessionInput =
   | {
       readonly type: 'command';
       readonly call: CallId;
-      /** The tenant that a router follows to another cluster. */
+      /** The call's tenant. If that has moved to another cluster, a `Router` sends the call there. */
       readonly tenantId?: number | undefined;
       readonly packed: Uint8Array;
       /** The fraction of a request's limit on returned rows to reserve for it. @default 0 */
@@ -82,7 +82,7 @@ export type SessionInput =
   | {
       readonly type: 'query';
       readonly call: CallId;
-      /** The tenant that a router follows to another cluster. */
+      /** The call's tenant. If that has moved to another cluster, a `Router` sends the call there. */
       readonly tenantId?: number | undefined;
       readonly packed: Uint8Array;
       readonly level: Level;
