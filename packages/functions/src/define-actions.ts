@@ -60,7 +60,7 @@ function settingsOf<Role>(
   return { timeoutMs, ...accessOf(kind, options, ['timeoutMs', ...others]) };
 }
 
-/** About one attempt in eleven days. */
+/** The lowest allowed `perSecond`, which is about one attempt in eleven days. */
 const perSecondMin = 0.000_001;
 
 function limitsOf({ concurrency, perSecond }: AttemptLimits): AttemptLimits {

@@ -153,8 +153,9 @@ export interface Types<Input, Returned> {
   readonly rejection: Extract<Returned, Rejection>;
 }
 
-// Programs of release 0.3.0 read `input` and call `handler` on any member of `Functions`. The parameters of a method
-// are bivariant, so every `Action` and `Route` fits these two types, and the reverse.
+// The next two types keep code written for release 0.3.0 compiling, which reads `input` and calls `handler` on any
+// member of `Functions`. They declare `handler` as a method, whose parameters are bivariant, so they are assignable to
+// and from `Action` and `Route`.
 
 /** An {@link Action} in {@link Functions}. */
 export interface ListedAction extends Omit<Action, 'handler'> {

@@ -33,7 +33,10 @@ export const editionChanges = {
 /** @internal */
 export type EditionChange = keyof typeof editionChanges;
 
-/** A registered symbol, because a module may import another copy of this package than the node's. */
+/**
+ * The key under which a module's functions carry their edition. It is a registered symbol, because the module may
+ * import another copy of this package than the node's.
+ */
 const editionMark = Symbol.for('kimberlite.edition');
 
 /** The edition that a module names, which this release may not know. @internal */

@@ -10,7 +10,10 @@ export type Added<Returned> = [Exclude<Returned, Rejection | void>] extends [nev
 /** The context after a middleware has run. */
 export type Extended<Context, Returned> = Omit<Context, keyof Added<Returned>> & Added<Returned>;
 
-/** The rejections of a middleware. The compiler merges them into a returned `{}`, which may therefore stand for any. */
+/**
+ * The rejection types that a middleware can return. If it also returns `{}`, the compiler absorbs the rejections into
+ * that type, so any rejection is then assumed possible.
+ */
 export type Rejections<Returned> = Rejection extends Returned ? Rejection : Extract<Returned, Rejection>;
 
 type Handler = (context: object, input: unknown) => unknown;
@@ -57,7 +60,7 @@ export function middlewareFor<Use>(
   const use = (middleware: Handler): unknown => {
     if (typeof middleware !== 'function') throw new TypeError('use: the middleware must be a function.');
     const extended = (input: never, handler: Handler, options: never): object => {
-      // `defineFunctions` reports a missing handler, with the function's name.
+      // Pass an invalid handler on unchanged, so that `defineFunctions` reports it with the function's name.
       const composed = typeof handler === 'function' ? compose(middleware, handler) : handler;
       return { ...define(input, composed as never, options), site: callSite() };
     };

@@ -1,14 +1,18 @@
 import { encodeValue } from '@kimberlite/client/internal';
 import { z } from 'zod';
 
-/** A page may grow to twice its size, which must not exceed the largest `limit`. */
+/**
+ * The largest page size that a client may request. A live page can grow to twice its size, which must still fit a
+ * query's largest `limit`.
+ */
 const pageSizeMax = 5_000;
 /** A page that has outgrown its size is cut into pages of at least this many rows. */
 const splitRowsMin = 50;
 
 /**
- * Marks a query whose cursor may be from before its `where` changed. The call is then rejected, and the list starts
- * again. The value is the page's `until`, if it has one.
+ * Marks a query that `paginate` has made. If its cursor is invalid because the handler's `where` has changed, the call
+ * is rejected instead of failing, and the client restarts the list. The mark's value is the page's `until`, if it has
+ * one.
  */
 export const ofPage = Symbol.for('kimberlite.page');
 
@@ -68,7 +72,7 @@ export function paginate<Row>(
   };
   if (until === undefined) return first(size);
 
-  // A query has no upper cursor, so the page ends before the first row that follows `until`.
+  // A query cannot stop at a cursor. So read the first row after `until`, and end the page just before that row.
   const next = until === null ? { rows: [] } : from(until, 1);
   const hasMore = next.rows.length > 0;
   const nextText = encodeValue(next.rows[0]);

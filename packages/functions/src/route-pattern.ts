@@ -64,7 +64,10 @@ function asUrlPath(value: string): string {
   return path.replaceAll(/%2e/gi, '.');
 }
 
-/** Handlers use parameters as file names, so none may be absolute or have a `..` step, either as a path or as a URL. */
+/**
+ * Whether a route parameter is absolute or has a `..` segment, read either as a path or as a URL. Such a value is
+ * refused, because handlers may use parameters as file names.
+ */
 const leavesDirectory = (value: string, hasDrives: boolean): boolean =>
   (hasDrives && /^[a-z]:/i.test(value)) ||
   [value, asUrlPath(value), asUrlPath(value).replace(/^file:/i, '')].some(

@@ -13,9 +13,9 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-// For a choice such as `isNew ? created : changed`, the compiler would infer `Input` and `Output` from one schema and
-// then refuse the other. When its candidates disagree, it prefers one from a parameter, and zod's `pipe` has a
-// parameter that accepts every type.
+// `Piped` guides type inference for an input such as `isNew ? created : changed`. The compiler would otherwise infer
+// `Input` and `Output` from one schema and refuse the other. When its candidates disagree, it prefers one from a
+// parameter position, and the parameter of zod's `pipe` supplies a candidate that accepts every type.
 
 /** Exists only as a type, which lets an input be one of several zod schemas. */
 type Piped<Value> = { readonly pipe: (target: { readonly _zod: { readonly output: Value } }) => unknown };
@@ -25,7 +25,10 @@ export type Validator<Input, Output> =
   | StandardSchema<Input, Output>
   | (StandardSchema<Input, Output> & Piped<Input> & Piped<Output>);
 
-/** Without a constraint on `Input` and `Output`, the compiler does not accept `mutation` as a `MutationDefiner`. */
+/**
+ * A constraint for `Input` and `Output` that allows any type. Without an explicit one, the compiler does not accept
+ * `mutation` as a `MutationDefiner`.
+ */
 export type AnyValue = unknown;
 
 interface StandardIssue {

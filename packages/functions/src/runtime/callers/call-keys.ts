@@ -48,8 +48,8 @@ export class CallKeys {
 }
 
 /**
- * Whether a result of `CallKeys.take` belongs to one run: a default key, or the `runId`. Other runs may use any other
- * key too.
+ * Whether an idempotency key from `CallKeys.take` is unique to this run, because it is a default key or was made from
+ * the `runId`. Any other key that the application chose may be shared with other runs.
  */
 export const isKeyOfRun = (key: string, name: string, runId: string): boolean =>
   key.includes(':') || key === hashOf(name, runId);

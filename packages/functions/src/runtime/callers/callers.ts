@@ -3,8 +3,8 @@ import { isRevoked, isSignedOut, type KernelState } from '@kimberlite/kernel';
 import type { CallerOrVisitor } from '../../context.ts';
 import { withClaims } from './claims.ts';
 
-// Who a call is from, and whether its function is open to that caller. Admission has checked the tenant and the token's
-// list.
+// Determines who a call is from, and whether that caller's role allows the function. The token's tenant and its
+// `tables` list were already checked when the node admitted the request.
 
 /** The part of a definition that says who may call it. */
 export interface Guarded {

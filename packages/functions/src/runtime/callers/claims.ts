@@ -15,7 +15,7 @@ const lazyClaims: PropertyDescriptor & ThisType<{ [source]: Source }> = {
   get(): unknown {
     const own = this[source];
     if (own.json === '') throw new RangeError("the token's claims are too long to pass on to this node; use fewer");
-    // Frozen, because the calls of a token share them.
+    // Deep-freeze the parsed claims, because all calls with this token share the object.
     return (own.parsed ??= JSON.parse(own.json, (_, value: unknown) => Object.freeze(value)));
   },
 };

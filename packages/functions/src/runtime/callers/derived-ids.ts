@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto';
 import { derivedRunId } from '@kimberlite/kernel';
 
-/** Identifies a call in every cluster that repeats it. Calls that do different work never have the same identity. */
+/**
+ * Returns a text that identifies a mutation call, and is the same if a cluster restored from a backup repeats that
+ * call. Calls that do different work never have the same identity.
+ */
 export type CallIdentity = () => string;
 
 function hasList(value: unknown): boolean {
@@ -30,7 +33,10 @@ export class DerivedIds {
     this.identity = identity;
   }
 
-  /** Call it for a query, and for a write by a condition that returns its rows. */
+  /**
+   * Records that the mutation has searched for rows, so later ids also depend on their input. Call it for a query, and
+   * for a conditional write that returns its rows.
+   */
   noteSearch(): void {
     this.hasSearched = true;
   }

@@ -7,8 +7,9 @@ interface Run {
 }
 
 /**
- * The caller of a run's calls, which may reach every function. `holder` is absent for a started action, and for an
- * unrestricted caller. `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
+ * Builds the `Caller` with which an action or a route calls functions, and which may call every function. `holder`, the
+ * token's holder, is absent for a started action and for an unrestricted caller. `subject` is always the `caller.id`
+ * that handlers see, because release 0.4.0 derives idempotency keys from it.
  */
 export function runCaller({ job, holder }: Run, ignoresSignOut = false): Caller {
   const { id, role, issuer } = job.caller;

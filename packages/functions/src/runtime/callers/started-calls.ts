@@ -15,11 +15,12 @@ const entryOf = (tenantId: number, { id, role, issuer }: CallerOrVisitor, key: s
   JSON.stringify([tenantId, id, role, issuer, key]);
 
 /**
- * The mutations that this node's started actions are waiting for. Both run on the primary, so a call need not carry its
- * identity.
+ * Tracks the mutation calls that started (background) actions have in flight, so that the mutation can look up its
+ * `CallIdentity`. The action and the mutation both run on the primary, so the identity need not travel with the call.
  *
- * An application may use a `runId` such as `renew:42` every month, so the time of the start is part of the identity. A
- * derived id already names one piece of work, which a restored cluster starts at another time.
+ * The action's start time is part of the identity, because an application may reuse a `runId` such as `renew:42` every
+ * month. It is left out for a `runId` from `DerivedIds`, which is already unique, and which a restored cluster starts
+ * at another time.
  */
 export class StartedCalls {
   private readonly identities = new Map<string, CallIdentity>();

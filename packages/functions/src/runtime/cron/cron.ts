@@ -1,9 +1,10 @@
 import { Cron, CronPattern } from 'croner';
 import { dayMs, secondMs, TimeZone } from '@kimberlite/client/internal';
 
-// The library only matches local times, because its rule for clock changes depends on the pattern. A local time is due
-// when the clocks first reach it, so a skipped time is due at the change and a repeated time once. A pattern for every
-// hour sets a pace rather than a time of day, so it also runs while an hour repeats.
+// The cron library is used only to match local times. Daylight saving changes are handled here, because the library's
+// rule for them varies with the pattern. A local time is due when the clocks first reach it, so a skipped time is due
+// at the change and a repeated time once. A pattern for every hour sets a pace rather than a time of day, so it also
+// runs while an hour repeats.
 
 /** Parsed schedules that are kept. Applications use a few, so the cache is simply emptied when it is full. */
 const cachedMax = 256;

@@ -2,11 +2,12 @@ import type { Database } from '@kimberlite/client';
 import { type CommandInput, isRecord, unpackStored } from '@kimberlite/kernel';
 import { nextCronTime } from './cron.ts';
 
-// A declared job is an ordinary timer with a reserved prefix. It is set by a plain Schedule, which does not look for
-// the mutation, because tables are migrated before the nodes load the module.
+// A cron job from `defineCrons` is stored as an ordinary timer whose name has a reserved prefix. It is set with a plain
+// `Schedule` command, which does not check that the mutation exists, because the migration runs before the nodes load
+// the new module.
 
 export const cronsKind = 'kimberlite.crons';
-/** Jobs of one module. Their commands are sent at once. */
+/** The most cron jobs in one module. The commands that set their timers are all sent at once. */
 export const cronsMax = 1_000;
 const prefix = 'kimberlite.cron:';
 

@@ -2,8 +2,8 @@ import { parseIsoTime } from '@kimberlite/client/internal';
 import { schemaAdapter, wrapParse } from './schema-parts.ts';
 
 // `z.coerce.date()` makes a new Date, which lacks the microseconds of its input. The schema may come from the
-// application's own copy of zod, so each instance is adapted. Repairing the output instead would also undo a transform
-// that rounds on purpose.
+// application's own copy of zod, so each instance is adapted. Restoring the microseconds after the whole parse would be
+// wrong, because it would undo a transform that rounds a date on purpose.
 
 /** Makes each `z.coerce.date()` in the schema keep microseconds. */
 export const adaptCoercedDates = schemaAdapter((internals) => {

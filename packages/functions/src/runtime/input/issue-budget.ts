@@ -1,14 +1,17 @@
 import type { z } from 'zod';
 import { type Internals, schemaAdapter, wrapParse } from './schema-parts.ts';
 
-// zod collects every issue, and a megabyte of `{},` has millions. A collection that has an issue fails whatever
-// follows, so it can drop the further ones without changing which inputs are valid.
+// Limits the validation issues that zod collects: a megabyte-long list of `{}` can produce millions. A collection with
+// one issue is invalid whatever follows, so dropping its further issues does not change which inputs are valid.
 
 /** Issues that the unfinished collections of one input hold together. */
 const issuesMax = 5_000;
 const collections = ['array', 'map', 'record', 'set', 'tuple'];
 
-/** Passed in zod's context, so that a handler's own use of the schema is unchanged. */
+/**
+ * The count of issues in one parse. It is passed in zod's parse context, so the limit does not apply when a handler
+ * uses the same schema itself.
+ */
 export interface IssueBudget {
   held: number;
   isExceeded: boolean;

@@ -4,7 +4,7 @@
 
 /** How far the heap may grow during a validation: about twice what a copy of the most object-heavy input takes. */
 const growthBytesMax = 48 * 1_048_576;
-/** Values of a collection between two looks at the heap. */
+/** The heap is checked once per this many values that the validator reads from a collection. */
 const valuesPerCheck = 256;
 
 /**
@@ -13,7 +13,7 @@ const valuesPerCheck = 256;
  */
 const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
 
-/** Leaves out the young generation, which is mostly garbage. */
+/** The heap bytes in use, without the young generation, which is mostly garbage. */
 const retainedBytes = (): number =>
   (v8?.getHeapSpaceStatistics() ?? []).reduce(
     (sum, each) => sum + (each.space_name.startsWith('new_') ? 0 : each.space_used_size),

@@ -16,15 +16,23 @@ type Issue = z.core.$ZodIssue;
 
 /** Issues that an error message lists. */
 const shownIssuesMax = 3;
-/** Characters of an input that is too short to have a harmful number of issues. */
+/**
+ * An input of up to this many characters is validated without a memory limit, because it cannot produce many issues.
+ */
 const shortLength = 2_048;
-/** Rounds of conversion, each for one budget of issues. They cover a megabyte of one-digit bigints. */
+/**
+ * The most rounds of converting refused values and validating again. Each round sees a limited number of issues, and
+ * this many suffice for a megabyte of one-digit bigints.
+ */
 const roundsMax = 128;
 /** Matches every input that holds microseconds, as a tagged Date or as ISO 8601 text. */
 const microseconds = /"us":|:\d\d\.\d{4}/;
 const base64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
-/** Undefined if the value is not the JSON form of what the issue asks for. */
+/**
+ * Converts a JSON value to the Date, bigint or bytes that the issue expected. Returns undefined if it is not the JSON
+ * form of that type.
+ */
 function converted(issue: Issue, value: unknown): unknown {
   const expected: unknown = issue.code === 'invalid_type' ? issue.expected : undefined;
   const text = typeof value === 'string' ? value : Number.isSafeInteger(value) ? String(value) : null;
@@ -87,7 +95,10 @@ const problemOf = (issues: readonly Issue[]): InputProblem => ({
 const refused = (message: string): Result<never, InputProblem> =>
   err(problemOf([{ code: 'custom', path: [], message }]));
 
-/** Bounds the issues by the means that the validator's library allows. Null if they took too much memory. */
+/**
+ * Validates a long input in bounded memory, with the mechanism that suits the schema's library. Returns null if the
+ * validation took too much memory.
+ */
 function parseLong(schema: z.ZodType, input: unknown, budget: IssueBudget): z.ZodSafeParseResult<unknown> | null {
   const validate = () => schema.safeParse(input);
   if (isZod3(schema)) return zod3WithinMemory(schema, validate);

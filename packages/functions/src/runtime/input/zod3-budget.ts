@@ -1,5 +1,6 @@
-// zod 3 copies a list before it validates the items, so no getter in the input can interrupt it. But it obtains a
-// context from one of two methods before it adds an issue, and its internals no longer change.
+// Bounds the memory of a zod 3 validation by patching two internal methods, one of which runs before each issue is
+// added. Getters in the input, as in memory-budget.ts, would not work, because zod 3 copies a list before it validates
+// the items. Patching is safe because zod 3's internals no longer change.
 import { withinMemory } from './memory-budget.ts';
 
 const methods = ['_getOrReturnCtx', '_processInputParams'] as const;

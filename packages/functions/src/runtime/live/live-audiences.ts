@@ -3,11 +3,12 @@ import type { KernelState } from '@kimberlite/kernel';
 import { type ChangeReader, detectsNothing } from '@kimberlite/wire';
 import type { Definitions } from './live-definitions.ts';
 
-// Equal live calls take each other's results. docs/internals/functions.md#sharing-a-run has the rules.
+// Subscribers to the same live query (viewers) can share one run's result. An audience is a group of viewers that may
+// do so. docs/internals/functions.md#sharing-a-run has the rules.
 
 /**
- * The results that a node keeps for further viewers, with their filters. The oldest go first, and their viewers run
- * again.
+ * The most bytes of results and their change filters that a node caches for other subscribers. The oldest are evicted
+ * first, and a subscriber that needed one runs the query itself.
  */
 const keptBytesMax = 33_554_432;
 /** The most results kept for one audience. Several are needed, because its viewers can be at different positions. */
@@ -19,19 +20,22 @@ const resultsMax = 4;
 const wait = { ms: 250, factor: 8 } as const;
 
 /**
- * The runs that must agree before a handler's result is shared. It may draw from a generator or a pool that the node
- * cannot watch, and two tosses of a coin often agree. An audience that has ever had different results therefore needs
- * many more.
+ * How many runs must give the same result before it is shared. A handler may use a source of randomness that the node
+ * cannot detect, and two random results can agree by chance. So once runs of a query have differed, many more must
+ * agree.
  */
 const agreeingMin = { usual: 2, afterDifference: 64 } as const;
 
-/** A finished run, without anything of its viewer. */
+/** The result of a finished run, without anything that is specific to the subscriber that ran it. */
 export interface Outcome {
   readonly answer: Uint8Array;
   readonly checksum: Checksum;
   readonly reader: ChangeReader<KernelState>;
   readonly definitions: Definitions;
-  /** The runner's `loads`. Null for a call that runs no function. */
+  /**
+   * How many modules the runner had loaded at the time, so that a reload invalidates the result. Null for a plain table
+   * query.
+   */
   readonly loads: number | null;
   readonly basis: string;
   readonly needsRetry: boolean;
@@ -44,13 +48,13 @@ export interface Outcome {
  */
 export type Reach = 'rights' | 'caller' | 'none';
 
-/** A result that holds from `position` through `through`. */
+/** A cached result that is known to be valid at every log position from `position` to `through`. */
 interface Kept {
   readonly audience: Audience;
   readonly outcome: Outcome;
   readonly position: number;
   through: number;
-  /** Whether it is known that `through` cannot advance. */
+  /** Set once the result may be invalid after `through`, so that its range is not extended again. */
   isOver: boolean;
   /** It is `unconfirmed` until enough runs have `confirmed` it, or one has `differed`. */
   status: 'unconfirmed' | 'confirmed' | 'differed';
@@ -60,22 +64,25 @@ interface Kept {
   readonly ticket: number;
 }
 
-/** A run that needs more slices. */
+/** An unfinished run that other subscribers to the same query may wait for, until `untilMs`. */
 interface Lead {
   readonly viewer: Viewer;
   readonly sinceMs: number;
   untilMs: number;
 }
 
-/** The viewers of one call who have the same rights, or also the same caller. */
+/**
+ * The subscribers (viewers) of one live query that may share results: all with the same rights, or all with the same
+ * rights and caller.
+ */
 interface Audience {
   readonly key: string;
   size: number;
-  /** Oldest first. */
+  /** The cached results of this audience, oldest first. */
   results: readonly Kept[];
   /** The unfinished runs that other viewers may wait for, by the position that they read. */
   leads: Map<number, Lead> | null;
-  /** The reach of the latest run, which the next is expected to have too. */
+  /** How widely the latest run's result could be shared. The next run is expected to be alike. */
   reach: Reach;
   /** Whether two runs on the same rows have ever given different results. */
   hasDiffered: boolean;
@@ -85,15 +92,18 @@ const noResults: readonly Kept[] = [];
 
 const bytesOf = ({ outcome }: Kept): number => outcome.answer.length + outcome.reader.heapBytes;
 
-/** The audiences of a node. */
+/** All of a node's groups of subscribers that share live query results, and the cache of those results. */
 export class Audiences {
   private readonly byKey = new Map<string, Audience>();
-  /** Oldest first. */
+  /** The cached results of all audiences, oldest first. */
   private readonly kept = new Set<Kept>();
   private keptBytes = 0;
   private tickets = 0;
 
-  /** Tickets put the starts of runs and of viewers in order. */
+  /**
+   * Returns the next sequence number (ticket). Comparing tickets shows whether a run began before or after a viewer
+   * subscribed.
+   */
   nextTicket(): number {
     return ++this.tickets;
   }
@@ -146,14 +156,14 @@ export interface ViewerKeys {
   readonly caller: string | null;
 }
 
-/** One live call's place in its audiences. */
+/** One subscriber to a live query. It offers its results to the other subscribers of that query, and reuses theirs. */
 export class Viewer {
   private readonly audiences: Audiences;
   private readonly byRights: Audience;
   private readonly byCaller: Audience | null;
   /**
-   * The viewer accepts only the results of runs that are later than this ticket. A handler that reads the clock then
-   * never shows it a time before its start or its last result.
+   * The viewer accepts a shared result only from a run that began after this sequence number. If a handler reads the
+   * clock, the viewer thus never sees a time before its subscription or before its previous result.
    */
   private ticket: number;
   private leading: { readonly leads: Map<number, Lead>; readonly position: number; readonly lead: Lead } | null = null;

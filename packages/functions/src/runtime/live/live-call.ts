@@ -10,8 +10,8 @@ import type { FunctionRunner } from '../runner/runner.ts';
 const unsupported = 'a live query cannot read a system table, or have at, cursor or explain; use a query';
 
 /**
- * Hashes the parts into a short key. A token's claims can take several KB, which a call's counted memory does not
- * include.
+ * Hashes the parts into a short key. Unhashed, the parts from a token could take several KB, which the live query's
+ * memory accounting does not include.
  */
 const keyOf = (hasher: Hasher, ...parts: readonly unknown[]): string => hasher(encodeUtf8(JSON.stringify(parts)));
 

@@ -10,9 +10,9 @@ type Definition = readonly unknown[];
 const known = new WeakMap<KernelState, Map<string, Definition>>();
 
 /**
- * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has
- * no change log, so any command counts. An index can decide whether a full page has a cursor, and a text index whether
- * a search fails.
+ * Returns the schema objects on which reads of `name` depend. If one changes, results may differ although no row has
+ * changed. Indexes are included, because they can decide whether a full page has a cursor or whether a text search
+ * fails. A system table has no change log, so it depends on the position, which every command changes.
  */
 function definitionOf(state: KernelState, tenantId: number, name: string, key: string): Definition {
   if (name.startsWith('$')) return [state.position];
@@ -27,7 +27,7 @@ function definitionOf(state: KernelState, tenantId: number, name: string, key: s
   return [state.projections.get(key)?.created, findTenant(state, tenantId)?.created];
 }
 
-/** The definitions of the names that a run has read. */
+/** The schemas of the tables and projections that a run has read, kept to detect a later change. */
 export class Definitions {
   private readonly tenantId: number;
   private readonly read: readonly { readonly name: string; readonly key: string; readonly definition: Definition }[];

@@ -16,7 +16,10 @@ import { PageRanges } from './live-pages.ts';
 // Turns what a query function has read into change filters. They may match more changes than necessary, but never
 // fewer.
 
-/** Each filter is compiled and indexed again after every run. More queries of one table than this share one filter. */
+/**
+ * The most change filters for one table. If a run made more queries of the table, they are merged into one filter,
+ * because each filter is compiled and indexed again after every run.
+ */
 const filtersPerTableMax = 8;
 
 export interface Dependencies {
@@ -32,7 +35,8 @@ interface TableReads {
 }
 
 /**
- * The conditions on a projection's groups that hold for their rows too: those on grouping columns that must all be met.
+ * Translates a condition on a projection into conditions on its source table's rows. Only required conditions on the
+ * `groupBy` columns carry over.
  */
 const onRows = (where: Where, groupBy: readonly string[]): readonly Where[] =>
   requiredConditions(where).flatMap(([name, given]) => (groupBy.includes(name) ? [{ [name]: given } as Where] : []));
@@ -54,7 +58,10 @@ function conditionsOf({ keys, conditions }: TableReads): readonly Where[] | null
   return keys.length === 0 ? queried : [keysCondition(keys), ...queried];
 }
 
-/** The dependencies of a run with a read that may have failed or not finished, so that its conditions say nothing. */
+/**
+ * Makes a run depend on every change to the tables that it read. Use it if a read failed or did not finish, so that its
+ * conditions cannot be relied on.
+ */
 export function wholeTablesOf(state: KernelState, tenantId: number, sources: readonly Source[]): Dependencies {
   const read = sources.flatMap((source) => ('key' in source ? source.table : queryTables(state, source.query)));
   const tables = new Set(read.map((name) => state.projections.get(namedKey(tenantId, name))?.table ?? name));

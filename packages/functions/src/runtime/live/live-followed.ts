@@ -14,14 +14,20 @@ import { Definitions } from './live-definitions.ts';
 import { dependenciesOf, wholeTablesOf } from './live-dependencies.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 
-/** Heap bytes of a call and of its places in a set and in audiences, besides its text and its filters. */
+/**
+ * The fixed heap cost of one live query's bookkeeping, in bytes. Its input and its change filters are counted
+ * separately.
+ */
 const callBytes = 1_536;
 
 /** How a run ended. */
 export interface Ended {
   /** The result or the error as an answer at position 0, so that equal results have equal bytes. */
   readonly answer: Uint8Array;
-  /** Encodes the result as a change instead, for a live call without a set. */
+  /**
+   * Encodes the result as a change-feed entry instead, for a live query that has its own watch and is not in a
+   * `LiveSet`.
+   */
   readonly asChange?: (() => Uint8Array) | undefined;
   readonly error: KernelError | null;
   readonly sources: readonly Source[];
@@ -30,7 +36,7 @@ export interface Ended {
    * without other viewers.
    */
   readonly reach: Reach | null;
-  /** From `Viewer.startRun`. */
+  /** The sequence number of the run's start, from `Viewer.startRun`. */
   readonly ticket: number;
 }
 
@@ -46,7 +52,7 @@ export abstract class Followed implements LiveCall<KernelState> {
   protected readonly runner: FunctionRunner;
   /** The time of the current run's own work. */
   protected runMs = 0;
-  /** Null for a call that shares nothing. */
+  /** Shares results with other subscribers to the same query. Null if this call does not share. */
   protected readonly viewer: Viewer | null;
   /** The module's load count and the table definitions with which the last outcome was computed. */
   private loads: number | null = null;
@@ -66,7 +72,7 @@ export abstract class Followed implements LiveCall<KernelState> {
   /** Heap bytes of the unfinished run. */
   protected abstract get memoryBytes(): number;
 
-  /** The runner's `loads`, or null for a call that runs no function. */
+  /** How many modules the runner has loaded, which changes with each reload. Null for a plain table query. */
   protected abstract get currentLoads(): number | null;
 
   get isShared(): boolean {

@@ -17,8 +17,8 @@ import { type AskedQuery, type QueryRun, runQueries, type StartedRun, Unfinished
 import type { FunctionRunner } from '../runner/runner.ts';
 
 /**
- * How long waiting calls may keep starting in another call's entry of the sandbox. On a busy machine, entering the
- * sandbox alone can take this long.
+ * Waiting live queries run in the same sandbox entry as the current one, if they can start within this time. On a busy
+ * machine, entering the sandbox alone can take this long.
  */
 const aheadMs = 4;
 /** The most waiting calls that run along with another, so that they enter the sandbox only once. */
@@ -44,10 +44,13 @@ interface Started {
 export class FollowedFunction extends Followed {
   private readonly call: QueryCall;
   private readonly follower: Follower;
-  /** The current run, or one that was started ahead with that of another call. */
+  /** The unfinished run, if any. Another live query may have started it early, to share one sandbox entry. */
   private started: Started | null = null;
 
-  /** A call without a `viewer` has no set, and its results are sent as changes. */
+  /**
+   * `viewer` is null for a live query that has its own watch and is not in a `LiveSet`. Its results are sent as
+   * change-feed entries.
+   */
   constructor(runner: FunctionRunner, call: QueryCall, follower: Follower, viewer: Viewer | null) {
     super(runner, call.tenantId, 2 * (call.input.length + (call.name?.length ?? 0)), viewer);
     this.call = call;

@@ -3,7 +3,10 @@ import type { Reach } from './live-audiences.ts';
 
 const inspect = Symbol.for('nodejs.util.inspect.custom');
 
-/** Finds out whether other viewers would have got the result of a run, in all its attempts. */
+/**
+ * Watches whether a handler reads its caller or draws random values, in any attempt of one run. That decides which
+ * other subscribers may share the result.
+ */
 export class Observed {
   reach: Reach = 'rights';
 
@@ -40,16 +43,17 @@ export class Observed {
 let current: Observed | null | undefined;
 
 /**
- * Keeps the executing handler's result from other viewers. Comparing two runs would often miss a choice between few
- * values.
+ * Marks the running handler's result as not shareable, because it has drawn a random value. Comparing two runs would
+ * not be enough: a random choice among few values often gives the same result twice.
  */
 export function noteRandomDraw(): void {
   if (current) current.reach = 'none';
 }
 
 /**
- * Runs `work`, which holds the handlers of these runs and reports the start of each after the first. It watches
- * `Math.random`, and the node reports other draws. Call it outside the sandbox, whose termination skips `finally`.
+ * Runs `work`, which executes the handlers of `runs` in order, and must call `starts(index)` before each one after the
+ * first. Meanwhile, each use of `Math.random` is attributed to the current run; the node reports other random sources.
+ * Call this outside the sandbox, because a termination inside it skips `finally` blocks.
  */
 export function observing<T>(runs: readonly (Observed | null)[], work: (starts?: (index: number) => void) => T): T {
   if (runs.every((run) => run === null)) return work();

@@ -9,13 +9,13 @@ import {
 } from '@kimberlite/kernel';
 
 /**
- * Slices of about a millisecond that one run may spend on finding where its pages end. Once they are used up, the
- * remaining queries are not narrowed.
+ * How many work slices, of about a millisecond each, one run may spend on finding the last rows of its queries' pages.
+ * After that, each remaining query depends on all rows that match its `where`.
  */
 const slicesMax = 8;
 /**
- * Only queries with a lower `limit` are narrowed. Finding the end of a longer page costs more than it is likely to
- * save.
+ * A live query's dependency is narrowed to its page only if its `limit` is below this. Finding the end of a longer page
+ * costs more than it is likely to save.
  */
 const limitMax = 1_000;
 
@@ -67,7 +67,7 @@ export class PageRanges {
     return next === undefined ? where : { and: [where, upTo(order, next)] };
   }
 
-  /** The primary key breaks ties, in the direction of the last column. */
+  /** The query's full sort order: its `orderBy`, and then the primary key in the direction of the last column. */
   private orderOf({ tenantId, table: name, orderBy = [] }: Query): readonly Order[] {
     const table = this.state.tables.get(namedKey(tenantId, name));
     const asked = orderBy.map((by) =>

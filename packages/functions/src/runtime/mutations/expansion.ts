@@ -34,17 +34,26 @@ interface Request {
   readonly hasCalls: boolean;
 }
 
-/** Whether the ending depends on what the run has read and written, so that its recording must be logged with it. */
+/**
+ * Whether this outcome depends on what the run has read and written, so that those reads and writes must be logged with
+ * it.
+ */
 const isRecorded = ({ failure }: Ending): boolean =>
   failure === undefined || failure === 'FunctionRejected' || failure === 'FunctionFailed' || failure === 'Conflict';
 
-/** Whether the log will remember the run's outcome, so that a later call of the op with its key needs no run. */
+/**
+ * Whether the run's outcome will be stored under its idempotency key, so that a later call in this op with the same key
+ * need not run.
+ */
 const takesKey = ({ ending, retryRejected }: Ran, { rejection }: Recording): boolean =>
   retryRejected
     ? ending.failure === undefined && rejection === undefined
     : isRemembered(ending) && rejection?.retryable !== true;
 
-/** Whether applying the logged command will have the same effect that it had on the fork. */
+/**
+ * Whether applying the logged command will have the same effect that the run had on the fork, the primary's speculative
+ * copy of the state.
+ */
 const isForeseen = (ran: Ran | undefined): boolean =>
   ran !== undefined && (ran.recording === null ? ran.ending !== notRun : ran.isLogged === true);
 
@@ -55,8 +64,8 @@ const isForeseen = (ran: Ran | undefined): boolean =>
 const fittingResultsMax = 131_072;
 
 /**
- * Refuses `retryRejected` under a protocol version that lacks it. Running the call would let its key remember a
- * rejection.
+ * The outcome of a call with `retryRejected` while the protocol version in force lacks that option. If the call ran,
+ * its idempotency key could store a rejection, which the option forbids.
  */
 const prematureRetry: Ending = {
   result: needsVersion('retryRejected', features['retry-rejected']).message,
@@ -81,22 +90,26 @@ function matchCoarseAttempt(fork: Fork, ran: Ran, inOp: string | undefined): voi
 }
 
 /**
- * Runs the mutations of one op in order on a fork, and gives the bodies to log in their place. Nothing is encoded until
- * the sandbox has ended, because encoders keep state that a termination could leave half written.
+ * Runs the mutations of one op in order on a fork (a speculative copy of the state), and returns the request bodies to
+ * log, in which each call is replaced by its effects. Nothing is encoded until the sandbox has ended, because encoders
+ * keep state that a termination could leave half written.
  */
 export class Expansion {
-  /** The requests that have been started. They are logged, with any calls that did not run marked as such. */
+  /**
+   * How many of the op's requests have been started. Only those are logged, with any of their calls that did not run
+   * marked as such.
+   */
   private started = 1;
   private readonly runner: FunctionRunner;
   private readonly state: KernelState;
   private readonly op: ProposedOp;
-  /** Null stands for the scheduled command. */
+  /** The op's decoded requests. Null stands for the system command that fires due timers. */
   private readonly requests: readonly (Request | null)[];
   private readonly timerRuns: RanTimer[] = [];
   /** The run in progress, which is blamed if the sandbox terminates the work. */
   private current: Ran | null = null;
   private beganMs = 0;
-  /** Null if the sandbox has terminated the work. */
+  /** When the op's work ended. It stays null if the sandbox has terminated the work. */
   private endedMs: number | null = null;
   private resultBytes = 0;
   private readonly machine: KernelStateMachine;
@@ -165,7 +178,10 @@ export class Expansion {
     return coarse === input ? ran : { coarseFingerprint: hash(name, coarse), ...ran };
   }
 
-  /** Without `mayRunTimers`, due mutations stay due. */
+  /**
+   * Runs the op's mutations, and returns the bodies to log. If `mayRunTimers` is false, the mutations of due timers
+   * wait for a later op.
+   */
   run(mayRunTimers: boolean): Uint8Array[] {
     const { runner, state, op, requests } = this;
     const forecast = new Forecast(this.machine, state, op, this.tenants, this.machine.forks?.takeBefore(op.op));
@@ -281,7 +297,10 @@ export class Expansion {
     this.runner.coldReads.chargeTo(ran === null ? null : ran.call);
   }
 
-  /** Gives a call its position, and runs it if need be. Returns false if its client must send it again. */
+  /**
+   * Assigns a call its log position, and runs its handler unless the outcome is already decided. Returns false if the
+   * client must send the call again.
+   */
   private settle({ fork, keysInFlight }: Forecast, ran: Ran): boolean {
     const {
       call: { tenantId },
@@ -339,7 +358,8 @@ export class Expansion {
   }
 
   /**
-   * One run stands for all due times that have passed. A schedule that this node cannot interpret ends with this run.
+   * Computes a cron timer's next due time, and how many it has missed; the mutation runs only once for all of them. If
+   * this node cannot interpret the schedule, the timer ends after this run.
    */
   private cronProgress({ dueAt, call: { cron, timeZone } }: DueCall): CronProgress {
     if (cron === undefined) return { nextAt: null };

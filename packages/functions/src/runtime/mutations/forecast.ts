@@ -7,8 +7,8 @@ import { isHalting, type KernelStateMachine } from '@kimberlite/wire';
 export const willApply = ({ isSkipped, isHalted }: ProposedRequest): boolean => isSkipped !== true && isHalted !== true;
 
 /**
- * Whether the op in flight holds exactly the bodies that a kept fork has run. The replica may have prepared only some
- * of them, or none.
+ * Whether the uncommitted op holds exactly the request bodies that `fork` has already executed, so that the fork can be
+ * reused. The replica may have prepared only some of them, or none.
  */
 const isPreparedAs = ({ fork, bodies }: KeptFork, { op, requests }: OpInFlight): boolean =>
   fork.op === op &&
@@ -16,19 +16,29 @@ const isPreparedAs = ({ fork, bodies }: KeptFork, { op, requests }: OpInFlight):
   requests.every((request, i) => willApply(request) && bytesEqual(request.body, bodies[i] as Uint8Array));
 
 /**
- * Keeps a fork where the log will be: with the same positions, and the same rows for the tenants that an op calls
- * functions of. The commands of other tenants are only counted. A mistake costs a conflict.
+ * Predicts the state on which a new op will be applied, by applying the uncommitted ops to a fork (a speculative copy).
+ * It tracks positions, and the rows of the tenants whose functions the op calls. Commands of other tenants only advance
+ * the position. A wrong prediction is safe: the affected mutation gets a conflict when it is applied.
  */
 export class Forecast {
   readonly fork: Fork;
-  /** The idempotency keys that an op in flight takes although the fork lacks their outcomes. */
+  /**
+   * The idempotency keys that an uncommitted op uses. They are tracked here because the reused fork does not store
+   * their outcomes.
+   */
   readonly keysInFlight: KeptFork['keys'] | undefined;
   private readonly tenants: ReadonlySet<number>;
   private readonly version: number;
-  /** Each client's latest request that the log will halt. */
+  /**
+   * For each client, the number of its latest request that will be halted when it is applied, meaning that its
+   * remaining commands are skipped.
+   */
   private readonly halted = new Map<string, number>();
 
-  /** Applies the ops in flight, or continues from the fork that has run one, and enters `op`. */
+  /**
+   * Applies the uncommitted ops to a new fork, and then begins `op`. If `kept` has already executed the last of them,
+   * its result is reused.
+   */
   constructor(
     machine: KernelStateMachine,
     state: KernelState,
@@ -56,7 +66,8 @@ export class Forecast {
   }
 
   /**
-   * Goes through a request. `step` must take the position of one command, and returns false if that halts the request.
+   * Calls `step` for each command of a request. `step` must advance the fork by one position, and return false if the
+   * request's remaining commands must be skipped.
    */
   request(request: ProposedRequest, commands: number, step: (index: number) => boolean): void {
     if (request.isSkipped === true) return;
@@ -69,7 +80,10 @@ export class Forecast {
     if (isHalted) this.halted.set(client, number);
   }
 
-  /** The step for a command that needs no handler. It is undefined if it is invalid. */
+  /**
+   * Applies a command that needs no handler to the fork; `command` is undefined if it is invalid. Returns false if the
+   * request's remaining commands must be skipped.
+   */
   command(command: Parsed | undefined, isChained: boolean): boolean {
     if (command === undefined || !this.matters(command)) {
       this.fork.skip(1);

@@ -30,31 +30,35 @@ export interface Ran {
   readonly call: Call;
   key?: { readonly id: string; readonly fingerprint: string };
   /**
-   * The fingerprint of the same call from an SDK of release 0.3.0, which sends no microseconds. Absent if it is the
-   * key's.
+   * The fingerprint that this call would have from an SDK of release 0.3.0, which sends dates without microseconds.
+   * Absent if it equals `key.fingerprint`.
    */
   readonly coarseFingerprint?: string;
   /**
-   * The key before protocol version 5, if it differs. An outcome that is stored under it still prevents a second
-   * commit.
+   * The idempotency key as it was derived before protocol version 5, if that differs from `key`. An outcome that is
+   * stored under it still prevents a second commit.
    */
   readonly formerKey?: { readonly id: string; readonly fingerprint: string };
   /**
-   * The key remembers only a commit. The kernel must enforce that, because only the log decides whether a run commits.
+   * Set if the idempotency key must store only a commit, so that a rejected call can run again. The kernel enforces
+   * this, because whether a run commits is decided only when the log is applied.
    */
   readonly retryRejected?: true;
   ending: Ending;
-  /** Null if the ending does not depend on any rows. */
+  /** The run's reads and writes. Null if its outcome does not depend on any rows. */
   recording: Recording | null;
-  /** Set once its body holds the run. */
+  /** Set once the run's effects have been encoded into the request body for the log. */
   isLogged?: boolean;
 }
 
-/** Leaves space for the header of a body or a system op. */
+/** The most bytes of commands in one logged body. It leaves space for the header of the body or of a system op. */
 const bodyBytesMax = requestBodyBytesMax - 64;
 /** An upper bound on the bytes of a call that is logged without its run. */
 const emptyCallBytes = 768;
-/** The most that one call may take: a request of its own, with a timer's name and times. */
+/**
+ * The most bytes that one call may take in the log. It must fit in a request by itself, together with a timer's name
+ * and times.
+ */
 export const callBytesMax = bodyBytesMax - 1_024;
 
 /**
@@ -105,8 +109,8 @@ const noCommands = new Uint8Array(joinCommands([]));
 const itemBytes = (item: Uint8Array): number => compactItemBytesMax(item) + 2;
 
 /**
- * Adds a call in the first form that takes at most `bytesMax`: its changes, its commands, or neither. Returns its
- * bytes.
+ * Encodes a call in the first of these forms that fits in `bytesMax`: its resulting row changes, the commands that it
+ * issued, or only an outcome without any writes. Returns the bytes used.
  */
 function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: number, runner: FunctionRunner): number {
   const { call, ending, retryRejected } = ran;

@@ -5,9 +5,12 @@ import { encodeQueryAnswer, type QueryCall, readQueryCall, Work } from '@kimberl
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 
-/** The charge for encoding and sending an answer. */
+/** The work that is charged for encoding and sending an answer, in the scheduler's unit of scanned entries. */
 const answerEntries = 10;
-/** A larger query is not run ahead, because it might be decoded many times before it starts in time. */
+/**
+ * The largest waiting query that may run early, in another query's sandbox entry. A candidate is decoded each time that
+ * it is considered, which would be costly for a large one.
+ */
 const aheadBodyBytesMax = 4_096;
 /** The most waiting queries that enter the sandbox along with another: about as many small ones as fit in a step. */
 const aheadCountMax = 127;
@@ -22,7 +25,10 @@ const aheadMsMin = 0.5;
  */
 const catchUpMsMax = 0.5;
 
-/** Null if the body does not call a function. `state` lacks the commands that the client issued after the query. */
+/**
+ * Starts a query function, and returns its encoded answer or a query that needs more steps. Returns null if the body
+ * does not call a function. `state` excludes the commands that the client issued after the query.
+ */
 type Start = (state: KernelState, body: Uint8Array, present?: Present<KernelState>) => Uint8Array | RunningQuery | null;
 
 function encode({ position, timestamp }: KernelState, { result, answer }: QueryRun): Uint8Array {
@@ -101,7 +107,7 @@ class RunningFunction implements RunningQuery {
 /** A query that shares an entry of the sandbox. */
 interface Member {
   readonly asked: AskedQuery;
-  /** Null for the query whose turn it is. */
+  /** The query's entry in the replica's queue, if it is run early. Null for the query whose turn it is. */
   readonly waiting: WaitingQuery<KernelState> | null;
   /** The time that was spent on this query alone. */
   ownMs: number;

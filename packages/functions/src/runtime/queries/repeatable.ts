@@ -1,7 +1,11 @@
-// A query function that was abandoned at a costly query runs again to pick up the result. It only asks the same query
-// if it sees the same times and random numbers, so its later runs repeat the values that the earlier ones drew.
+// A handler cannot pause, so a query function that reaches a costly query is aborted, and runs again once that query's
+// result is ready. To ask the same query again, it must see the same times and random numbers. So its later runs replay
+// the values that the earlier ones drew.
 
-/** The values of one source in order. A busy loop reads the same time very often, so repeats are counted. */
+/**
+ * Records the values of one source, the clock or `Math.random`, in order. Repeats are run-length encoded, because a
+ * busy loop reads the same time very often.
+ */
 class Tape {
   private readonly values: number[] = [];
   private readonly counts: number[] = [];

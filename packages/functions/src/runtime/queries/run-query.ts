@@ -16,7 +16,7 @@ import { Repeatable } from './repeatable.ts';
 import { type Call, type Ending, type FunctionRunner, notRun } from '../runner/runner.ts';
 
 export interface AskedQuery {
-  /** A state that is not the replica's newest needs `catchUpTenant` first. */
+  /** The state to read. If it is not the replica's newest, `catchUpTenant` must have been called on it. */
   readonly state: KernelState;
   readonly call: QueryCall;
   readonly caller: Caller | undefined;
@@ -24,8 +24,8 @@ export interface AskedQuery {
   readonly shownCaller?: CallerOrVisitor | undefined;
   readonly work: Work;
   /**
-   * Set unless it is a live query. Its run may have an `answer` in place of the result's text, and incomplete
-   * `sources`.
+   * True for a one-time query, as opposed to a live one. Its run may then return an encoded `answer` instead of the
+   * result's text, and need not record all it reads in `sources`.
    */
   readonly isOneOff?: boolean;
   /** Receives the time of each run of the handler, for `TimeShares.noteHandler`. */
@@ -130,8 +130,9 @@ export class UnfinishedRun {
   }
 
   /**
-   * Starts recording times and random numbers. The first run did not, so the next may ask for another query: the
-   * handler runs once more before any work goes into finishing `left`.
+   * Starts recording times and random numbers for later runs to replay. The first run was not recorded, so the next may
+   * ask for a different query than `left`, at which the first was aborted. The handler therefore runs once more before
+   * any work is spent on `left`.
    */
   private startRepeating(left: PresentQuery): void {
     this.repeatable = new Repeatable();
@@ -178,8 +179,8 @@ export type StartedRun = QueryRun | UnfinishedRun;
 
 /**
  * Starts the first query function, and as many of the following ones as start in time. Entering the sandbox costs far
- * more than a typical handler, so they share one entry. `spent` receives each one's part of it by the wall clock.
- * `starts` is called before each.
+ * more than a typical handler, so they share one entry. `starts` is called before each function, and `spent` receives
+ * the wall-clock time that each took.
  */
 export function runQueries(
   runner: FunctionRunner,

@@ -7,11 +7,14 @@ import { queryResultBytesMax } from '../sandbox/limits.ts';
 // tagged copy of the result, the text itself, and two copies of its bytes. Values that are rare in results are left to
 // `encodeMember`.
 
-/** Answers share a buffer, because allocating one takes longer than writing most of them. */
+/**
+ * The size of the buffer that successive answers share. Allocating one for each would take longer than writing most
+ * answers.
+ */
 const slabBytes = 65_536;
-/** A longer text is copied faster by a native call than by a loop. */
+/** The longest string that is copied with a loop. A native call is faster for longer ones. */
 const shortLengthMax = 24;
-/** Deeper values are left to `encodeMember`, which has the limit. */
+/** Values that are nested deeper than this are passed to `encodeMember`, which enforces the limit on nesting. */
 const depthMax = 32;
 /** Any number, Date or constant fits in this many bytes, with the brackets that can close after it. */
 const scalarBytesMax = 64 + depthMax;
@@ -37,16 +40,16 @@ function newSlab(sizeBytes: number): Slab {
 }
 
 /**
- * Whether there is a control character, a quote or a backslash. It tests four bytes at a time, and overwrites those
- * after `to`.
+ * Whether the bytes from `from` to `to` include a control character, a quote or a backslash. It tests four bytes at a
+ * time, so it first overwrites the four bytes at `to` with spaces.
  */
 function needsEscapes(data: DataView, from: number, to: number): boolean {
   data.setInt32(to, 0x20202020);
   let found = 0;
   for (let at = from; at < to; at += 4) {
     const word = data.getInt32(at, true);
-    // A subtraction sets a byte's top bit if the byte is smaller. Flipping bit 1 moves the quote next to the control
-    // characters.
+    // In each byte, `(x - n) & ~x` sets the top bit if x < n. XOR with 0x02 maps the quote to 0x20, so the test for x <
+    // 0x21 finds it together with the control characters. The second term finds backslashes.
     found |= (((word ^ 0x02020202) - 0x21212121) | ((word ^ 0x5c5c5c5c) - 0x01010101)) & ~word;
   }
   return (found & 0x80808080) !== 0;

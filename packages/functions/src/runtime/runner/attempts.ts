@@ -13,11 +13,15 @@ import type { Call } from './runner.ts';
  * has limits.
  */
 const growth = { own: 1.5, database: 3 } as const;
-/** The longest pause that a node can announce to its peers. */
+/**
+ * The longest timeout of an attempt. It equals the longest pause that a node can announce to its peers to avoid a view
+ * change.
+ */
 export const timeoutMsMax = 2_000;
 const attemptsMax = 10;
 /**
- * Attempts in which the process hardly computed. More mean that the handler itself blocks, for example in `execSync`.
+ * The most attempts that may time out while the process uses hardly any CPU. A few can be stalls of the host, but more
+ * mean that the handler itself blocks, for example in `execSync`.
  */
 const idleAttemptsMax = 4;
 const idleShare = 0.05;
@@ -27,8 +31,8 @@ const idleShare = 0.05;
  */
 const ownMsMax = 2.5 * handlerMsMax;
 /**
- * How long a terminated call is remembered while it waits for its next attempt. That is longer than any caller has to
- * rest.
+ * How long a terminated call is remembered while it waits for its next attempt. It exceeds the longest delay that the
+ * scheduler imposes on a caller after a slow handler.
  */
 export const keptMs = 5_000;
 

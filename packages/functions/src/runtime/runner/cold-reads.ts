@@ -16,12 +16,15 @@ import type { Call } from './runner.ts';
 const allowance = { msMin: 20, msMax: 1_000, share: 1 / 4, shareMin: 1 / 16 } as const;
 /** A call fails once its attempts have waited this long, which is also the limit of a query. */
 export const diskWaitMsMax = 60_000;
-/** The segments that all stopped calls keep. Beyond that they rely on the cache. */
+/**
+ * The most bytes of data segments that all calls waiting for another attempt may retain. Beyond that, they rely on the
+ * cache.
+ */
 const keptBytesMax = 67_108_864;
 
 /** A call that waits for another attempt. */
 interface Stopped {
-  /** Null stands for the work between calls, such as finding the due timers. */
+  /** The call that was stopped. Null stands for the work between calls, such as finding the due timers. */
   readonly call: Call | null;
   readonly segments: Map<Checksum, Uint8Array>;
   bytes: number;
@@ -36,7 +39,10 @@ const allowedMs = (stopped: Stopped | undefined): number =>
 
 /** Limits the reads of segments inside the sandbox. A termination can interrupt any method that runs there. */
 export class ColdReads {
-  /** Why a read of the latest entry failed. It is recorded here because a handler can catch the exception. */
+  /**
+   * Why a segment read failed during the latest sandbox run, or null. It is recorded here because a handler can catch
+   * the exception.
+   */
   unavailable: SegmentUnavailable | null = null;
   private readonly nowMs: () => number;
   private readonly reads: (() => SegmentReads) | undefined;
@@ -57,7 +63,10 @@ export class ColdReads {
     this.reads = reads;
   }
 
-  /** The source from which the state must read. */
+  /**
+   * Wraps a segment source so that reads inside the sandbox are timed and limited. The state must read through the
+   * returned source.
+   */
   limiting(source: SegmentSource): SegmentSource {
     return {
       read: (name) => {
@@ -69,7 +78,7 @@ export class ColdReads {
     };
   }
 
-  /** Starts an entry of the sandbox. Returns how much longer than usual it may take. */
+  /** Call this before entering the sandbox. Returns the milliseconds to add to its timeout for disk reads. */
   enter(kind: Call['kind']): number {
     this.unavailable = null;
     this.isInside = true;
@@ -99,8 +108,8 @@ export class ColdReads {
   }
 
   /**
-   * Ends the entry, and returns whether reads have stopped it. `terminatedAfterMs` is its timeout, if it has reached
-   * that.
+   * Call this after leaving the sandbox. Returns whether slow or failed disk reads stopped the work.
+   * `terminatedAfterMs` is the sandbox's timeout if that was reached, and otherwise null.
    */
   leave(terminatedAfterMs: number | null): boolean {
     this.isInside = false;

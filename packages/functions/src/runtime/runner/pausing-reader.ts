@@ -4,7 +4,10 @@ import { type Answered, type KernelState, PresentQuery, type Query, StateReader 
 /** Thrown through a handler to abandon its run at a costly query. */
 export const leaving = new Error('the query continues outside the handler, which then runs again');
 
-/** Work to plan a query, and to build a row of its answer. The kernel counts neither. */
+/**
+ * The work units that are charged for planning a query, and for building each row of its answer. The kernel's own count
+ * includes neither.
+ */
 const queryWork = 128;
 const rowWork = 8;
 

@@ -36,13 +36,16 @@ export interface FunctionRunnerOptions {
   /** Receives each run of a known function, outside the sandbox. */
   readonly observe?: (run: FunctionRun) => void;
   /**
-   * Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null.
-   * The call of a function that is held runs later.
+   * Called inside the sandbox before a known function's input is validated and its handler runs. Returns null to
+   * proceed, a reason to refuse the call, or `isHeld` to postpone it.
    */
   readonly beforeRun?: (name: string) => string | { readonly isHeld: true } | null;
   /** Called before a further attempt, which may block the process for this long. */
   readonly mayBlock?: (timeoutMs: number) => void;
-  /** Returns the host's reads. It is needed if the sandbox can terminate a handler that reads segments. */
+  /**
+   * Returns the host's controls for disk reads. They are needed if the sandbox can terminate a handler in the middle of
+   * reading a segment.
+   */
   readonly reads?: () => SegmentReads;
   /**
    * The work after which a query function's run is abandoned at its next query, which then continues in slices. The
@@ -70,11 +73,17 @@ export interface Call {
   readonly listsFields?: boolean;
   /** The functions that the token is limited to. Admission checks this, except for the parts of a batch. */
   readonly listed?: readonly string[] | null | undefined;
-  /** The cost of all runs of a query. Each run of a mutation has its own. */
+  /** Accumulates the cost of all runs of a query. A mutation instead gets a new `Work` for each run. */
   readonly work?: Work;
-  /** Makes the ids of a mutation's actions follow from the call, instead of from its time. */
+  /**
+   * If set, the ids of the actions that a mutation starts are derived from this identity instead of from the time, so
+   * that a repeated call gives the same ids.
+   */
   readonly identity?: CallIdentity | undefined;
-  /** Asks for a query's result as an encoded answer, instead of as text. */
+  /**
+   * If set, a query's result is encoded directly as an answer with this position and timestamp, instead of as JSON
+   * text.
+   */
   readonly answersAt?: AnswerMoment | undefined;
 }
 
@@ -99,7 +108,10 @@ interface Running {
 /** The call has changed nothing, and must run again. */
 export const notRun: Ending = { result: '', failure: 'NotRun' };
 
-/** `Tenant.schedule` calls this, because only nodes know the module and can interpret a cron schedule. */
+/**
+ * The built-in mutation `_schedule`, which the SDK's `Tenant.schedule` calls. It runs on the node, because only nodes
+ * know the module and can interpret a cron schedule.
+ */
 const scheduleCall = mutation(
   z.object({
     timer: z.string(),
@@ -232,11 +244,14 @@ export class FunctionRunner {
 
   /** Whether visitors may call the function. */
   isPublic(name: string): boolean {
-    // Each query of a batch is checked when it runs.
+    // A batch is always public, because each of its queries is checked when it runs.
     return name === '_batch' || this.find(name)?.public === true;
   }
 
-  /** The kind of each function that a client can call, or else of all, as JSON. */
+  /**
+   * Returns a JSON object that maps the name of each function that a client can call to its kind. With `showsAll`, it
+   * also includes internal and timer-only functions.
+   */
   describe(showsAll = false): string {
     const open = [...(this.functions ?? [])].filter(
       ([, { kind, role }]) => kind !== 'route' && (showsAll || (role !== 'timer' && role !== 'internal')),
@@ -294,7 +309,7 @@ export class FunctionRunner {
     this.meter.reportIfSlow(work, session.problem?.rejected?.error.code ?? failure);
   }
 
-  /** Passes the runs of the last `guard` to `observe`. It must follow each one. */
+  /** Passes the finished runs to `observe`. Call it after every call of `guard`. */
   report(): void {
     for (const run of this.finished.splice(0)) this.observe?.(run);
   }
@@ -341,7 +356,8 @@ export class FunctionRunner {
       ending = isRejection(error) ? encodeReturned(error, kind) : { error };
     }
     session.isOpen = false;
-    // Whatever the handler has made of the exception, its result is void, and a write may be half done.
+    // If a disk read failed, abandon the run even if the handler caught the exception. Its result is unreliable, and a
+    // write may be half done.
     if (coldReads.unavailable !== null) throw coldReads.unavailable;
     ending = session.problem ?? ending;
     const tookMs = this.sandbox.nowMs() - startedMs;
@@ -429,7 +445,8 @@ export class FunctionRunner {
   }
 
   /**
-   * The calls of an op share one Date, unless a handler changes it. One that keeps its microseconds is costly to make.
+   * The op's timestamp as a Date. Calls share one object unless a handler mutates it, because a Date that keeps
+   * microseconds is costly to create.
    */
   private dateOf(timestamp: number): Date {
     if (this.now?.timestamp !== timestamp || this.now.date.getTime() !== Math.floor(timestamp / 1000))
@@ -449,8 +466,8 @@ export class FunctionRunner {
       rejected?.isWrite === true ? { rejectedWrite: true, ...described } : described,
       tookMs,
     );
-    // If the kernel rejected a write, the caller gets that rejection in place of this ending. It is either logged, or
-    // arises again when the write is applied.
+    // If the kernel rejected a write, `Conflict` is only a placeholder. The caller gets the kernel's rejection instead,
+    // which is either logged with the run or recurs when the write is applied.
     return rejected?.isWrite === true ? { result: '', failure: 'Conflict' } : ending;
   }
 

@@ -14,7 +14,9 @@ export type FindFunction = (name: string) => Functions[string] | undefined;
 
 const startOptions: readonly string[] = ['attempts', 'backoffMs', 'afterMs', 'at'] satisfies (keyof StartOptions)[];
 
-/** Members of a Schedule that are not a handler's to set. */
+/**
+ * The members of a `Schedule` command that a handler may not pass, because they are set by an import or by the runtime.
+ */
 const importedMembers = ['origin', 'scheduledAt', 'failed'];
 
 /**

@@ -3,14 +3,20 @@
 
 /** The CPU time of one run of a handler, without the database's work. */
 export const handlerMsMax = 100;
-/** A first attempt is terminated this much later, so that an endless loop has certainly passed the limit by then. */
+/**
+ * A first attempt is terminated this long after `handlerMsMax`, so that an endless loop has certainly used up its CPU
+ * limit by then.
+ */
 export const handlerSlackMs = 5;
 /**
  * The kernel's units of work, a few milliseconds, after which a query function's run is abandoned at its next query.
  * That query continues in slices, and the handler then runs again.
  */
 export const inlineWorkMax = 49_152;
-/** An op starts no further timer's mutation, request or call after these times. The rest wait for a later op. */
+/**
+ * How long after an op's handlers began another timer, request or call may still start in that op. The rest wait for a
+ * later op.
+ */
 export const startMsMax = { timer: 7, request: 15, call: 30 } as const;
 /**
  * No further call starts in an op once its mutations have written and returned this many bytes, all of which the op

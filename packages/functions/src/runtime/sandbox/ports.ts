@@ -1,4 +1,4 @@
-/** Gives handlers a clock and a time limit. The simulator has its own, which needs neither. */
+/** Gives handlers a clock and a time limit. The simulator has its own implementation, which uses no real time. */
 export interface Sandbox {
   /** A monotonic clock. */
   readonly nowMs: () => number;
@@ -10,7 +10,8 @@ export interface Sandbox {
    */
   readonly run: (work: () => void, timeoutMs: number) => 'done' | 'timed-out' | 'stalled';
   /**
-   * The CPU time since the latest `run` began. Without it, `stalled` means none and `timed-out` more than any limit.
+   * The CPU time since the latest `run` began. If this is absent, a `stalled` run counts as having used no CPU time,
+   * and a `timed-out` one as having exceeded every limit.
    */
   readonly cpuMs?: () => number;
 }
@@ -19,7 +20,10 @@ export interface Sandbox {
 export interface SegmentReads {
   /** The time of all reads so far. */
   readonly readUs: number;
-  /** Between these calls a read does nothing else, such as sending heartbeats, so it can be terminated. */
+  /**
+   * From `limitReads` until `unlimitReads`, a segment read does no other work, such as sending heartbeats, so it is
+   * safe to terminate.
+   */
   limitReads(): void;
   unlimitReads(): void;
 }

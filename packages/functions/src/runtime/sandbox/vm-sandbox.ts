@@ -5,7 +5,10 @@ import type { Sandbox } from './ports.ts';
 /** Below this share of the timeout in CPU time, the process was paused, starved or blocked rather than computing. */
 const computingShareMin = 0.5;
 
-/** Node 20 counts only the whole process, which includes the threads of the collector and the compiler. */
+/**
+ * Reads this thread's CPU time. Node 20 offers only that of the whole process, which includes the garbage collector's
+ * and the compiler's threads.
+ */
 const cpuUsage: typeof process.cpuUsage = (Reflect.get(process, 'threadCpuUsage') ?? process.cpuUsage).bind(process);
 
 /** A way to run work under a timeout. If it is `unavailable`, the work has not begun. */
@@ -30,8 +33,8 @@ function vmEntry(): Enter {
 }
 
 /**
- * The work runs in this process's own context, with all of its rights. `preferred` replaces `vm` whenever it is
- * available.
+ * Creates a sandbox that enforces only a timeout: the work runs in this process's own context, with all its rights. It
+ * uses `preferred` whenever that is available, and otherwise Node's `vm`.
  */
 export function vmSandbox(preferred?: Enter): Sandbox {
   const enterVm = vmEntry();

@@ -1,9 +1,9 @@
 import { KimberliteError, type layoutOf } from '@kimberlite/client/internal';
 import { type ExpectedTypes, type Row, typeSet } from '@kimberlite/kernel';
 
-// Without an edition, a typed table can return a value that its type excludes, such as a bigint for an `int`, whose
-// type is `number`. The handler then computes a wrong result, or fails far from the cause. In the edition, the read
-// fails and names the column.
+// In a module that declares no `edition`, a typed table can return a value that its TypeScript type excludes, such as a
+// bigint from an `int` column that is typed as `number`. The handler then computes a wrong result, or fails far from
+// the cause. From edition 0.6 on, such a read fails and names the column.
 
 type Layout = ReturnType<typeof layoutOf>;
 
@@ -22,11 +22,17 @@ const microseconds = typeSet('microseconds');
 const mapValues = <T>(record: Readonly<Record<string, T>>, map: (value: T) => T): Record<string, T> =>
   Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value)]));
 
-/** The same types, except that numbers and timestamps do not stand for each other. */
+/**
+ * Tightens the expected column types, so that a number of microseconds is no longer accepted for a timestamp, nor the
+ * reverse.
+ */
 export const withoutMicroseconds = (types: ExpectedTypes): ExpectedTypes =>
   mapValues(types, (columns) => mapValues(columns, (set) => set & ~microseconds));
 
-/** False for a column that a newer release has added, which the handler does not use. */
+/**
+ * Whether the handler's types know this member of a row, from the table's definition or from the query. False for a
+ * column that a newer release has added.
+ */
 const isTyped = (name: string, layout: Layout, { select = [], groupBy = [], aggregates, computed }: Shape): boolean =>
   layout.types.has(name) ||
   [...select, ...groupBy].includes(name) ||

@@ -10,8 +10,8 @@ const isDefinition = (value: unknown): value is TableDefinition =>
   Object.values(value['columns']).every((column) => typeof (Object(column).type ?? column) === 'string');
 
 /**
- * Marks functions with their module's `tables` and `migration`. It skips what is malformed, which only a migration
- * refuses.
+ * Attaches a module's `tables` and `migration` exports to its functions. Malformed exports are skipped here, and
+ * reported only when a migration runs.
  */
 export function withSchemaExports<F extends object>(
   functions: F,

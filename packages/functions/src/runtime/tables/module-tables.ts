@@ -26,13 +26,16 @@ import { exportedSchemaOf } from './exported-schema.ts';
 /** The names that differ between a module and a stored table. */
 export interface ColumnNames {
   readonly toStored: ReadonlyMap<string, string>;
-  /** Null hides a column that the module does not know, such as one that has taken a former name. */
+  /**
+   * Maps a stored column name to the name that the module uses. Null hides a column that the module does not know, such
+   * as a new one that reuses a renamed column's old name.
+   */
   readonly toShown: ReadonlyMap<string, string | null>;
 }
 
 export const sameNames: ColumnNames = { toStored: new Map(), toShown: new Map() };
 
-/** A table with a rename that the module lacks. */
+/** A table in which a newer release has renamed a column, which this module still knows by its old name. */
 interface RenamedTable {
   readonly renames: readonly RecordedRename[];
   readonly names: WeakMap<readonly Column[], WeakMap<TableDefinition, ColumnNames>>;
@@ -80,13 +83,17 @@ export class ModuleTables {
   readonly keepsUnknownColumns: boolean;
   /** Whether a typed table refuses every value that its definition's TypeScript type excludes. */
   readonly hasExactValues: boolean;
-  /** The null rule of tables that a handler uses by name. */
+  /**
+   * How conditions treat null in tables that a handler opens by name, without a definition: as in SQL, or as the lowest
+   * value.
+   */
   readonly nulls: 'sql' | 'lowest';
   /** The exported definitions, which also stand for tables that a handler uses by name. */
   readonly definitions: ReadonlyMap<string, TableDefinition>;
   private readonly schema: ExportedSchema;
   /**
-   * Tables without a rename that the module lacks. A rename is recorded before it alters its table, so this stays true.
+   * The column lists of tables whose renames this module all knows. An entry never goes stale, because a rename is
+   * recorded before it alters its table, which then gets a new list.
    */
   private readonly current = new WeakSet<readonly Column[]>();
   private readonly byLog = new WeakMap<

@@ -44,11 +44,11 @@ export class PreparedTable {
   readonly mapping: RowMapping;
   readonly calls: TableCalls;
   readonly queries: QueryTemplates;
-  /** Null if the name is invalid. */
+  /** The prepared single-row write methods. Null if the table's name is invalid. */
   readonly methods: Readonly<Record<'insert' | 'upsert' | 'update' | 'increment' | 'delete', RowMethod>> | null;
   readonly keyColumns: readonly string[];
   readonly omitsUndefined: boolean;
-  /** Null for a table without a definition. */
+  /** The column names and types from the table's definition. Null for a table that is opened by name. */
   readonly layout: ReturnType<typeof layoutOf> | null;
   /** The columns that a handler gets as Dates. */
   readonly times: RowReader['times'];
@@ -100,7 +100,10 @@ export class PreparedTable {
     return this.timestamps.includes(column) ? timestampOf(given, column) : given;
   }
 
-  /** Converts some columns of a matching table's row. */
+  /**
+   * Converts the timestamps of a row, which may have only some columns, to Dates. The stored table must match its
+   * definition.
+   */
   withDatesIn(row: Row): Row {
     let copy: Record<string, unknown> | undefined;
     for (const name of this.timestamps) {
@@ -133,12 +136,15 @@ export class PreparedTable {
   }
 }
 
-/** Names that are kept. The bound matters only if a handler takes them from its input. */
+/** The most tables that are cached by name. The limit matters only if a handler takes table names from its input. */
 const namesMax = 1_024;
 const byRuleAndName: Readonly<Record<NullRule, Map<string, PreparedTable>>> = { lowest: new Map(), sql: new Map() };
 const byDefinition = new WeakMap<TableDefinition, PreparedTable>();
 
-/** `nulls` applies to a name. A definition always has SQL's rule. */
+/**
+ * Returns the cached `PreparedTable` for a name or a definition. `nulls` sets how conditions treat null in a table
+ * given by name; a definition always uses SQL's rule.
+ */
 export function preparedTable(table: string | TableDefinition, nulls: NullRule = 'lowest'): PreparedTable {
   const byName = byRuleAndName[nulls];
   const known = typeof table === 'string' ? byName.get(table) : byDefinition.get(table);

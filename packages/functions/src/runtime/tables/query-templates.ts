@@ -22,8 +22,8 @@ const isComparison = (name: string): boolean =>
   name === 'gte' || name === 'gt' || name === 'lte' || name === 'lt' || name === 'eq' || name === 'ne';
 
 /**
- * A query, split into its form and its values. Each method returns false or undefined for what no template can stand
- * for.
+ * A query, split into its structure (`form`) and the values that vary between calls. Each method returns false or
+ * undefined if the query cannot use a template.
  */
 class SplitQuery {
   readonly form: unknown[] = [];
@@ -139,7 +139,10 @@ class SplitQuery {
 
 interface Template {
   readonly form: readonly unknown[];
-  /** Null if the conversion rewrites the conditions of this form. */
+  /**
+   * The validated query into which a call's values are inserted. Null if converting this form changes its `where`, so
+   * that each call needs full validation.
+   */
   readonly query: Query | null;
 }
 

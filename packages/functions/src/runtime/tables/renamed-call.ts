@@ -15,27 +15,28 @@ import {
 } from '@kimberlite/kernel';
 import type { ColumnNames, ModuleTables } from './module-tables.ts';
 
-// Rewrites a valid call of older code to the stored names, and its result back. The kernel, the log and the filters of
-// live queries therefore see only stored names. The names that a query gives to computed columns and aggregates go
-// through the same one-to-one map, so one that equals a column's new name does not collide with it.
+// After a column is renamed, an older module still uses its old name. This file rewrites such a module's queries and
+// writes to the stored names, and their results back. The kernel, the log and the filters of live queries therefore see
+// only stored names. The names that a query gives to computed columns and aggregates go through the same one-to-one
+// map, so one that equals a column's new name does not collide with it.
 
 type Members = Readonly<Record<string, unknown>>;
 
 const mapEntries = (record: unknown, convert: (name: string, value: unknown) => readonly [string, unknown]): Members =>
   Object.fromEntries(Object.entries(record as Members).map(([name, value]) => convert(name, value)));
 
-/** The part of one call that is about one table. */
+/** Translates column names for one table in a query or a write. Each related table gets its own instance. */
 export class RenamedCall {
   private readonly module: ModuleTables;
   private readonly state: ReadState;
   private readonly table: TableState;
   private readonly definition: TableDefinition | undefined;
   private readonly names: ColumnNames;
-  /** The tables with former names that the whole call has reached. */
+  /** The tables with renamed columns that the query or write has touched so far, including related tables. */
   private readonly reached: Map<string, ColumnNames>;
-  /** The call's own spelling of each name and path in it. */
+  /** Maps each stored name or path in the query back to the spelling that the handler used. */
   private readonly spellings = new Map<string, string>();
-  /** The levels of `with`. */
+  /** The translator for each relation in the query's `with`. */
   private readonly levels = new Map<string, RenamedCall>();
 
   constructor(
@@ -69,7 +70,7 @@ export class RenamedCall {
     return mapEntries(fields, (name, value) => [this.column(name), value]) as Row;
   }
 
-  /** Call it after `call`, which finds the related tables. */
+  /** Rewrites expected column types to the stored names. Call `call` first, because it finds the related tables. */
   types(types: ExpectedTypes): ExpectedTypes {
     return mapEntries(types, (table, columns) => [
       table,
@@ -161,7 +162,10 @@ export class RenamedCall {
     return parent ? `${reference}.${parent.path(text.slice(reference.length + 1))}` : this.column(text);
   }
 
-  /** Undefined for an unknown relation, which the kernel then reports. */
+  /**
+   * The translator for the table that a relation leads to. Undefined for an unknown relation, which the kernel then
+   * reports.
+   */
   private related(path: string): RenamedCall | undefined {
     const { table, rest } = followPath(this.state, this.table, path, 'relation');
     const found = findRelation(this.state, table, rest);

@@ -10,8 +10,8 @@ import {
 } from '@kimberlite/kernel';
 import { type PreparedTable, preparedTable } from './prepared-table.ts';
 
-// If every table that a query reads is stored as it is defined, no type or value needs a check, and its rows only need
-// their Dates.
+// A fast path for query results. If every table that a query reads matches its definition, no type or value needs
+// checking, and only the timestamps must be converted to Dates.
 
 /** The timestamps in one level of a result. */
 export interface ResultDates {
@@ -34,7 +34,10 @@ function testsOnly(types: Types, where: Where): boolean {
 const searchesOnly = (types: Types, { where = {}, orderBy = [] }: Level): boolean =>
   testsOnly(types, where) && orderBy.every((by) => types.has(typeof by === 'string' ? by : by.column));
 
-/** Null if a table differs from its definition, or the valid query computes values or has a path to another table. */
+/**
+ * Finds the timestamp columns in the result of a validated query. Returns null if the general conversion is needed: a
+ * table differs from its definition, or the query computes values or has a path to another table.
+ */
 export function resultDates(
   state: ReadState,
   table: PreparedTable,
@@ -65,7 +68,7 @@ export function resultDates(
   return { names: select?.filter((name) => types.get(name) === 'timestamp') ?? table.times?.names ?? [], related };
 }
 
-/** Changes the rows, which must be the handler's own. */
+/** Converts timestamps to Dates in place, so the rows must not be shared with the state or a cache. */
 export function convertDates(rows: readonly Row[], { names, related }: ResultDates): void {
   for (const row of rows as readonly Record<string, unknown>[]) {
     for (const name of names) {

@@ -27,12 +27,15 @@ export interface Problem {
 /** The reads and writes of one run of a handler. The first error ends them, as in a SQL transaction. */
 export class Session {
   readonly reader: Reader;
-  /** Null for a query. */
+  /** Records a mutation's reads and writes. Null for a query. */
   readonly recording: Recording | null;
   readonly tables: ModuleTables;
   problem: Problem | null = null;
   isOpen = true;
-  /** Null unless a timer or an action makes the call. */
+  /**
+   * Derives repeatable ids for the actions and timers that this mutation starts. Null unless a timer or an action
+   * called it.
+   */
   ids: DerivedIds | null = null;
   private reads = 0;
   private readonly nowMs: () => number;
@@ -60,7 +63,10 @@ export class Session {
     }
   }
 
-  /** Begins what `step` does. Frequent methods call the parts directly, to avoid creating a closure. */
+  /**
+   * Checks that `tx` is still usable, and starts timing one of its methods. Hot methods call `enter` and `leave`
+   * directly instead of `step`, to avoid creating a closure.
+   */
   enter(): number {
     if (!this.isOpen) throw new Error('tx was used after its handler had returned; handlers must be synchronous');
     if (this.problem !== null) throw this.problem.error;
@@ -77,7 +83,10 @@ export class Session {
     return this.spentMs + Math.max(0, nowMs - this.enteredMs);
   }
 
-  /** The value of a check or a read. */
+  /**
+   * Unwraps a result from the kernel. An error is thrown, and also recorded so that it fails the call even if the
+   * handler catches it.
+   */
   take<T>(result: Result<T, KernelError>, isWrite = false): T {
     if (result.ok) return result.value;
     const error = new KimberliteError(rejection(result.error));

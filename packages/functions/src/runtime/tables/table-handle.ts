@@ -148,8 +148,8 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
       if (typeof until === 'string') query = rankedLike(query, until);
     }
     if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
-    // A fork lacks some of what system tables show, such as the size of the history. A mutation that read one would
-    // always conflict when it is applied.
+    // Refuse system tables in a mutation. It runs on a speculative copy of the state that lacks some of their data,
+    // such as the size of the history, so its reads would always conflict when it is applied.
     if (session.recording !== null && name.startsWith('$'))
       throw new TypeError(`a mutation cannot read the system table "${name}"; read it in a query`);
     if (query.select?.includes('$version') === true && session.hasWritten(name)) throw unknownVersion();
@@ -205,8 +205,8 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   }
 
   /**
-   * Whether a call can only meet columns that are as the definition says. A search can also reach those of related
-   * tables.
+   * Whether every column that the call can reach matches the table's definition, so that no type check is needed. False
+   * for a search on a table with relations, which can reach other tables.
    */
   #isAsDefined(isSearch: boolean): boolean {
     const table = this.#table;
@@ -297,7 +297,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     return prepared === null ? session.write(this.#commandOf(draft, isAsDefined)) : session.apply(prepared);
   }
 
-  /** Applies a write of code that is older than the table. */
+  /**
+   * Applies a write from a module that predates a change of the table. It translates renamed columns, and preserves the
+   * `kept` columns that the module does not know.
+   */
   #applyOutdated(draft: Draft, renamed: RenamedCall | null, kept: readonly string[] | null): CommandResult | undefined {
     const session = this.#session;
     const command = this.#commandOf(draft, true);

@@ -2,8 +2,9 @@ import type { Row, Upsert } from '@kimberlite/kernel';
 import type { PreparedTable } from './prepared-table.ts';
 import type { Session } from './session.ts';
 
-// An upsert replaces its whole row, so older code would reset the columns that a newer release has added. `merge`
-// cannot stand in, because it would also keep the expiry, and the known columns that the upsert omits.
+// An upsert replaces its whole row, so an older module would reset the columns that a newer release has added. This
+// file copies their current values into the upsert. The `merge` option is no substitute, because it would also keep the
+// row's expiry, and the known columns that the upsert omits.
 
 /** The stored names of the columns that an upsert keeps, or null if there are none. */
 export function unknownColumns({ reader, tables }: Session, table: PreparedTable): readonly string[] | null {
