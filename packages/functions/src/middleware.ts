@@ -10,10 +10,7 @@ export type Added<Returned> = [Exclude<Returned, Rejection | void>] extends [nev
 /** The context after a middleware has run. */
 export type Extended<Context, Returned> = Omit<Context, keyof Added<Returned>> & Added<Returned>;
 
-/**
- * The rejection types that a middleware can return. If it also returns `{}`, the compiler absorbs the rejections into
- * that type, so any rejection is then assumed possible.
- */
+/** A middleware's rejection types. If it also returns `{}`, that type absorbs them, so any rejection is assumed. */
 export type Rejections<Returned> = Rejection extends Returned ? Rejection : Extract<Returned, Rejection>;
 
 type Handler = (context: object, input: unknown) => unknown;

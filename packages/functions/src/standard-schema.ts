@@ -25,10 +25,7 @@ export type Validator<Input, Output> =
   | StandardSchema<Input, Output>
   | (StandardSchema<Input, Output> & Piped<Input> & Piped<Output>);
 
-/**
- * A constraint for `Input` and `Output` that allows any type. Without an explicit one, the compiler does not accept
- * `mutation` as a `MutationDefiner`.
- */
+/** Allows any `Input` or `Output`. Without a constraint, the compiler refuses `mutation` as a `MutationDefiner`. */
 export type AnyValue = unknown;
 
 interface StandardIssue {
