@@ -63,7 +63,8 @@ export class Application {
     this.edit('server/app.ts', 'export const tables', `export const migration = ${JSON.stringify({ steps })};\n$&`);
   }
 
-  private edit(file: string, before: string | RegExp, after: string): void {
+  /** Replaces each match in a file of the project, which must have one. */
+  edit(file: string, before: string | RegExp, after: string): void {
     const text = readFileSync(join(this.path, file), 'utf8');
     expect(text).toMatch(before);
     writeFileSync(join(this.path, file), text.replaceAll(before, after));
