@@ -43,12 +43,15 @@ export interface CommittedCommand<C = LoggedCommand> {
   readonly timestamp: number;
   /** The session that sent it, which NotifyClient reports. */
   readonly session: number;
-  /** Overrides the command's own id. */
+  /** The idempotency key, in place of any that the command itself has. */
   readonly idempotencyId?: string;
   readonly command: C;
   /** The protocol version in force. @default 1 */
   readonly version?: number;
-  /** Whether `applyBatch` rejects it too if the command before it met a shared limit. */
+  /**
+   * Whether this command must not overtake the previous one. If that one is rejected by a limit that it shares with
+   * other commands, this one is rejected too.
+   */
   readonly isChained?: boolean;
   /** The command's sender, if the log describes one, which it can from protocol version 4. */
   readonly owner?: OutcomeOwner | undefined;
@@ -157,7 +160,8 @@ function runOnce(
     const first = restoreOutcome(known.outcome);
     return first.ok ? { ...first, isReplay: true } : first;
   }
-  // Outcomes count towards the budget. A command that adds no data is exempt, so that space can always be freed.
+  // Require free budget for the outcome that will be remembered. A command that adds no data is exempt, so that a full
+  // cluster can still delete.
   const full = addsData(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
   if (full !== undefined) return reject(draft, full);
   const result = runFirst(draft, command);
@@ -229,7 +233,10 @@ export class Batch {
     this.previous = previous;
   }
 
-  /** The position of the latest command. One that brings a tenant from another cluster may have skipped some. */
+  /**
+   * The position of the latest command. A command that brings a tenant from another cluster may advance it by more than
+   * one.
+   */
   get position(): number {
     return this.draft.position;
   }
@@ -250,8 +257,8 @@ export class Batch {
   }
 
   /**
-   * A rejection, such as `denial`, is an outcome and also consumes a position. A validated command throws only
-   * `SegmentUnavailable`. The batch is then unusable, but its first state stays valid.
+   * Applies a command, or rejects it with `denial` if that is given. A rejected command also consumes a position. A
+   * validated command throws only `SegmentUnavailable`. The batch is then unusable, but its first state stays valid.
    */
   apply(entry: CommittedCommand, denial?: KernelError): Outcome {
     return this.applyParsed({ ...entry, command: parseCommand(entry.command) }, denial);
@@ -265,7 +272,10 @@ export class Batch {
     return this.previous;
   }
 
-  /** Speeds up the next commands, which start at `from`. Returns the index at which to call it again. */
+  /**
+   * Looks up the rows of several commands together, starting at index `from`, so that they apply faster. Returns the
+   * index at which to call it again.
+   */
   prefetch(commands: readonly Parsed[], from: number): number {
     return prefetchRows(this.draft, commands, from);
   }

@@ -31,8 +31,8 @@ function advance(draft: Draft, { kind, key }: Unfinished, rowsMax: number): void
 }
 
 /**
- * The oldest build of the next tenant that has any. A tenant's builds keep their order, because an alteration relies on
- * it.
+ * The oldest build of the next tenant after `tenantId`, in round-robin order. A tenant's builds run in order of
+ * creation, because an alteration needs the indexes created before it.
  */
 export function nextBuild(queue: BuildTurns['queue'], tenantId: number): Unfinished {
   const after = queue.ascend(`${tenantKey(tenantId)}\u00ff`);

@@ -117,7 +117,7 @@ export function execute(draft: Draft, command: Parsed): KernelError | undefined 
   const problem =
     types !== undefined && 'tenantId' in command ? typesProblem(draft, command.tenantId, types) : undefined;
   if (problem !== undefined) return problem;
-  // The most frequent command skips two lookups by its type.
+  // A fast path for the most frequent command, which saves the two lookups by type below.
   if (command.type === 'Transaction') return applyTransaction(draft, command);
   if (isTransactionPart(command)) return applyAlone(draft, withinOpLimit(draft.context, command));
   return (handlers[command.type] as Handler<typeof command>)(draft, command);

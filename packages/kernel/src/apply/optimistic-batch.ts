@@ -25,9 +25,10 @@ export interface Caution {
 const cautious = { base: 256, perCommand: 32 } as const;
 
 /**
- * A batch that stores the runs of mutations without a savepoint for each. Once a run's guard holds, only damage or the
- * cluster's budget can reject the run. If that happens, the batch restarts with savepoints, so its results always equal
- * those of a `Batch`. Read its effects only after the last command.
+ * A batch that saves time by applying logged mutations without a savepoint for each. Once the tenant is known to be
+ * unchanged since the mutation ran, only corruption or the cluster's budget can reject it. If that happens, the batch
+ * restarts with savepoints, so its results always equal those of a `Batch`. Read its effects only after the last
+ * command.
  *
  * Transactions that write single rows also skip their savepoints, unless one has been rejected recently.
  */
@@ -41,10 +42,16 @@ export class OptimisticBatch extends Batch {
    * a command that may be costly to repeat.
    */
   private cheapEdit: Edit | null;
-  /** The commands so far, each followed by its denial. Null once the batch has started again. */
+  /**
+   * The commands so far, kept for a restart. Each is followed by the `denial` argument that it was applied with. Null
+   * once the batch has restarted.
+   */
   private applied: (CommittedCommand<Parsed> | KernelError | undefined)[] | null = [];
 
-  /** `sealed` has the runs that this replica has made for the op, as its primary. */
+  /**
+   * On the primary, `sealed` holds the rows that it built when it ran this op's mutations, so that they need not be
+   * built again.
+   */
   constructor(
     state: KernelState,
     previous?: Outcome,

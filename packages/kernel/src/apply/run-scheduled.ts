@@ -33,7 +33,10 @@ import { tracing } from '../query/tracing.ts';
 import { timersTable } from '../rows/internal-tables.ts';
 import { applyTransaction } from './transaction.ts';
 
-/** Undefined only if memory is damaged, which must not stop the replica before the comparison with its peers. */
+/**
+ * Decodes a timer's stored transaction. If memory is corrupt it returns undefined instead of throwing, so that the
+ * replica keeps running until the comparison with its peers finds the damage.
+ */
 export function transactionOf(
   draft: Pick<Draft, 'version'>,
   tenantId: number,
@@ -54,7 +57,9 @@ export interface DueCall {
   readonly call: StoredCall;
 }
 
-/** Gives the run of a due call. Without one, the timer stays due. */
+/**
+ * Returns the result of running a due timer's mutation on the primary. If it returns undefined, the timer stays due.
+ */
 export type RunOf = (due: DueCall, hasConflicted: boolean) => TimerRun | undefined;
 
 /** What the primary has decided for one TimerFired. */
@@ -84,7 +89,7 @@ const outcomeOf = ({ timestamp, position }: Draft, timer: TimerRow, error: Kerne
   failures: timer.failures + (error === undefined ? 0 : 1),
   lastRunAt: timestamp,
   lastPosition: position,
-  // Replicated state holds no error messages.
+  // Store only the error's code. Messages can differ between releases, so they must stay out of replicated state.
   lastError: error?.code ?? null,
   lastErrorPart: error?.at ?? null,
 });
@@ -112,7 +117,8 @@ function afterRun(
 }
 
 /**
- * Stores a run's columns, and its failure in place of the timer's earlier one. A timer with a failure keeps its work.
+ * Updates a timer's row after a run, and replaces its recorded failure with `failure`. A failed timer keeps its
+ * `transaction`, so that it can be retried.
  */
 function recordRun(
   draft: Draft,
@@ -163,15 +169,15 @@ export function waitForSpace(
   const waitedUs = delayFrom - Math.max(dueAt ?? 0, scheduledAt);
   const retryAt = delayFrom + Math.max(timerRetries.backoffUsMin, Math.min(waitedUs, timerBackoffUsMax));
   const table = draft.table(tenantId, timersTable);
-  // Only the first try adds to the history.
+  // Update the row only on the first try. Later tries merely move its expiry, which records no change.
   if (lastError === 'DiskFull' && table !== undefined) postponeExpiry(draft, table, key, retryAt);
   else updateTimer(draft, tenantId, key, { lastError: 'DiskFull', lastErrorPart: null }, retryAt);
 }
 
 /**
- * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command. A
- * `finished` timer's row is to be removed. A `blocked` one calls a mutation that the primary has yet to run on this
- * state.
+ * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command.
+ * Returns `finished` if the caller must remove the row, and `blocked` if the timer calls a mutation that the primary
+ * has yet to run on this state.
  */
 export function runScheduled(
   draft: Draft,
@@ -264,7 +270,8 @@ function recordCall(
   const before = failureOf(timer);
   const mayBackOff = called.retriesFailure === true && error !== undefined && error.code !== 'FunctionRejected';
   const isBackingOff = before?.status === 'retrying';
-  // A timer waits either in its mutation's queue or with a backoff of its own, so that it is counted once.
+  // Join the mutation's retry queue only if the timer will not go on retrying with its own backoff. A timer that did
+  // both would be counted twice as retrying.
   if (cause !== undefined && until !== undefined && !(mayBackOff && isBackingOff)) {
     recordRun(draft, tenantId, key, timer, [outcomeOf(draft, timer, error), until], isBackingOff ? undefined : before);
     joinQueue(draft, { tenantId, timer: timer.timer, dueAt, name: call.name, cause }, retry);

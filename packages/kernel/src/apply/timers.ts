@@ -50,7 +50,10 @@ function nextTable(draft: Draft, tenantId: number): TableState | undefined {
   return first === undefined || first.dueAt > draft.timestamp ? undefined : draft.tables.get(first.key);
 }
 
-/** Expires the table's first row or runs its first timer. Returns false if that timer is blocked. */
+/**
+ * Expires the table's first row or runs its first timer. Returns false if that timer calls a mutation that the primary
+ * has not run yet.
+ */
 function fireFirst(draft: Draft, table: TableState, firing: Firing): boolean {
   const key = table.expiries.ascend().value;
   if (table.name === actionsTable) {
@@ -166,7 +169,10 @@ export function fireTimers(draft: Draft, { runs = [], isGrowthStopped, postpones
   return undefined;
 }
 
-/** Gives each run at most once, and only for the due time that it was made for. */
+/**
+ * Looks up a due timer's mutation result among those that the primary has logged. Each is returned at most once, and
+ * only for the due time for which it was computed.
+ */
 function loggedRuns(runs: readonly TimerRun[]): RunOf {
   const left = new Map(runs.map((run) => [`${run.transaction.tenantId} ${run.timer}`, run]));
   return ({ tenantId, timer, scheduledAt, dueAt }) => {

@@ -121,7 +121,10 @@ function applyWithoutGrowth(draft: Draft, command: Transaction<PackedFields>): K
   return applyParts(draft, command) ?? (draft.usedBytes > usedBytes ? diskFull() : undefined);
 }
 
-/** Applies a mutation that the primary has run. Once the guard holds, nothing that the run has checked can fail. */
+/**
+ * Applies the changes of a mutation that the primary has run. If the tenant is still as the mutation found it
+ * (`isCurrent`), the checks made during that run still hold, and are not repeated.
+ */
 function applyRun(draft: Draft, command: Transaction<PackedFields>, run: LoggedMutation): KernelError | undefined {
   const { tenantId, failure, result = '' } = command;
   const { changes } = run;
@@ -157,8 +160,8 @@ function applyChanges(draft: Draft, command: Transaction<PackedFields>): KernelE
 const noReads: readonly never[] = [];
 
 /**
- * Checks whether one of the transaction's first reads has changed. A failed precondition may have been computed from
- * such a read, and could then succeed in a new run.
+ * The conflict, if a read from before the transaction's first write has changed. It is checked when a precondition
+ * fails: the precondition may have been computed from the stale read, so running the transaction again could succeed.
  */
 function staleRead(draft: Draft, { tenantId, reads = noReads }: Transaction<PackedFields>): KernelError | undefined {
   for (let i = 0; i < reads.length && ((reads[i] as Read<PackedFields>).after ?? 0) === 0; i++) {
@@ -173,7 +176,8 @@ function applyParts(draft: Draft, transaction: Transaction<PackedFields>): Kerne
   const results = new Array<CommandResult | null>(commands.length);
   let next = 0;
   for (let i = 0; ; i++) {
-    // No read is skipped, even if it claims to follow more commands than there are.
+    // Check the reads that came before command `i`. After the last command, check all remaining reads, even those whose
+    // `after` exceeds the number of commands.
     for (
       ;
       next < reads.length && (i === commands.length || ((reads[next] as Read<PackedFields>).after ?? 0) <= i);

@@ -12,7 +12,10 @@ import type { KernelState, TableState } from '../state/state.ts';
 
 // Estimates of what indexes and projections will take, for admission control. No outcome or hash depends on them.
 
-/** Rows sampled to estimate an average size, and a number of groups. Either takes a few milliseconds at most. */
+/**
+ * How many rows are sampled to estimate an average size (`sizeSamples`) or a number of groups (`groupSamples`). Either
+ * takes a few milliseconds at most.
+ */
 const sizeSamples = 256;
 const groupSamples = 4_096;
 /** Tables of large rows get fewer samples: about this many bytes of them. */
@@ -126,7 +129,7 @@ export function pendingBudgetBytes(state: KernelState): number {
 /** @deprecated Always 0, because no build keeps its data on the heap. Use {@link pendingBudgetBytes}. */
 export const pendingHeapBytes = (_state: KernelState): number => 0;
 
-/** Enough for an estimate of a table that is not cached, at the cost of a few reads. */
+/** The most loads from disk for one sample. A few are enough to estimate a table that is not cached. */
 const loadsMax = 8;
 
 /**

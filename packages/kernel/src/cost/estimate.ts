@@ -26,13 +26,13 @@ import { indexEstimate, projectionEstimate, textIndexEstimate } from './build-es
 
 type Search = Pick<Query, 'where' | 'limit' | 'search' | 'offset' | 'computed'>;
 
-/** Keys that are counted in one range: some microseconds. */
+/** The most keys to count when estimating the size of a range. Counting them takes some microseconds. */
 const countedKeysMax = 256;
 /** A search in a table of up to this many rows cannot cost much more than its estimate. */
 const smallTableRowsMax = 1_000;
 /** A search of up to this many rows causes too few cache misses to be worth trying out beforehand. */
 const fewRowsMax = 64;
-/** Searches of one request that are tried, each for one slice. */
+/** The most searches per request that are run for one slice as a trial, to find out whether they are slow. */
 const trialsMax = 4;
 /**
  * The least work for which a write is prefetched, unless writes are already waiting for the disk. Less causes too few
@@ -42,7 +42,8 @@ const prefetchedWorkMin = fewRowsMax * bulkWork.row;
 const fewWordsBytesMax = 1_024;
 
 /**
- * The keys in the narrowest range of the primary key or an index, if it has few. `wide` and `scan` can reach any row.
+ * How many rows `where` can match, by counting keys in the primary key or an index. Returns `wide` if every range has
+ * too many keys to count, and `scan` if nothing narrows the search.
  */
 function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
   const predicate = compileWhere(table, where);
@@ -61,7 +62,10 @@ function countCandidates(state: KernelState, table: TableState, where: Where): n
   return routes.length > 0 ? 'wide' : 'scan';
 }
 
-/** A write stores the old and the new row in the change log. */
+/**
+ * The estimated work of writing this many rows of average size. Their bytes count twice, because history stores the old
+ * and the new row.
+ */
 const writeWork = (table: TableState, rows: number): number =>
   rowsWork(table, rows, (2 * rows * table.rowBytes) / (table.rows.size || 1));
 
@@ -73,7 +77,7 @@ class WorkSum {
    * estimate.
    */
   isBulk = false;
-  /** Whether a write may have many misses while it finds its rows. */
+  /** Whether a write may have many cache misses while it finds its rows, so that its search should run ahead of it. */
   needsSearch = false;
   /** Whether a cascade, a search, a build or a row's words may lead to many more misses than the work suggests. */
   fansOut = false;
@@ -169,7 +173,7 @@ function rowsBudgetBytes(state: KernelState, write: WriteCommand<Fields>, sentBy
   if (table === undefined) return 0;
   const { rowBytes: rowOverheadBytes, entryBytes } = overheads[state.accounting];
   let rowBytes = sentBytes;
-  // An assigned value can copy the row's other columns.
+  // Add the table's average row size, because an `assign` expression can copy values that the request does not contain.
   if (write.type === 'UpdateWhere' && write.assign !== undefined) rowBytes += table.rowBytes / (table.rows.size || 1);
   for (const cell of table.omitted) {
     rowBytes += cellBytes + (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);
@@ -182,7 +186,8 @@ function rowsBudgetBytes(state: KernelState, write: WriteCommand<Fields>, sentBy
     if (projection !== undefined) derivedBytes += emptyGroupBytes(projection.grouping, '') + keyBytes;
   }
   const allRowsBytes = Math.min(bulkBytesMax, rows * (Math.min(rowBytesMax, rowBytes) + rowOverheadBytes));
-  // An idempotency window keeps the returned rows, whose other columns may be far larger than the command.
+  // Count returned rows at their stored size, because they may be remembered under an idempotency key and can be far
+  // larger than the command.
   const storedBytes = (rows * table.rowBytes) / (table.rows.size || 1);
   const resultBytes = write.returning === undefined ? 0 : Math.min(returnedBytesMax, allRowsBytes + storedBytes);
   const wordBytes = textIndexKeys(state, table).length * wordBytesPerByte * Math.min(allRowsBytes, rows * sentBytes);
@@ -257,7 +262,9 @@ const writesRow: Estimate<WriteCommand<Fields>> = {
 
 type Estimates = { readonly [Type in Estimated['type']]: Estimate<Extract<Estimated, { type: Type }>> };
 
-/** A command needs an entry if it adds data or writes rows. */
+/**
+ * The cost estimates by type of command. The type requires an entry for every command that adds data or writes rows.
+ */
 const estimates: Partial<Estimates> & Omit<Estimates, CommandWith<{ rows: 'none'; addsData: false }>['type']> = {
   Insert: writesRow,
   Upsert: writesRow,

@@ -39,7 +39,8 @@ function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment<
   const found = findPackedRow(state, update.tenantId, update.table, update.key);
   if (found === undefined) return false;
   const { table, row } = found;
-  // The kernel answers RowNotFound, by which a client learns that it has lost its lock.
+  // Admit an update of a missing row. It adds nothing, and its RowNotFound is how a client learns that it has lost its
+  // lock.
   if (row === null) return true;
   let growth = 0;
   const { set, min, max }: Assignments<Fields> = update;
@@ -55,8 +56,8 @@ function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment<
 const sizedTypes: readonly ColumnType[] = ['text', 'bytes', 'json', 'decimal'];
 
 /**
- * Judges by the columns alone, because finding the rows could take long. Returned rows are stored with an idempotency
- * key.
+ * Whether an UpdateWhere enlarges no row. It judges by the column types and the given values, because finding the rows
+ * could take long. The caller rules out `returning`, since returned rows may be stored with an idempotency key.
  */
 function keepsAllSizes(state: KernelState, update: UpdateWhere<Fields>): boolean {
   const table = state.tables.get(namedKey(update.tenantId, update.table));

@@ -14,7 +14,10 @@ import type { IndexState, KernelState, TableState } from '../state/state.ts';
 const keyCells = new RowCells();
 const fields = new FieldReader();
 
-/** Announces a row's new entry in each index for whose columns `valueAt` has valid values. */
+/**
+ * Starts reading from disk the index pages that a row's new entries will go into. It skips an index unless `valueAt`
+ * has valid values for all its columns.
+ */
 function announceEntries(
   state: KernelState,
   table: TableState,
@@ -59,7 +62,7 @@ function announceRows(
     // nothing to read ahead.
     else if (table.indexes.length === 0) return;
     fields.open(table, set ?? row);
-    // A generated id sorts after all existing keys.
+    // If the key is not known yet, use one above all others, which is where a generated id will sort.
     announceEntries(state, table, typeof key === 'string' ? key : '\u00ff', fieldAt);
   }
 }
@@ -72,7 +75,8 @@ function announceChanges(state: KernelState, tenantId: number, { memory, from, t
     if (table === undefined || entry.kind === entryKinds.counter) continue;
     const key = entry.readKey();
     table.rows.readAhead(key);
-    // The cells of an updated row follow from the old one, which may not be cached.
+    // Read index pages ahead only for rows that are logged in full. An update that reuses bytes of the old row (`head`,
+    // `tail`) cannot be decoded without that row, which may not be cached.
     if (entry.kind !== entryKinds.put || entry.head + entry.tail > 0 || table.indexes.length === 0) continue;
     const reader = new PackedReader(memory.bytes.subarray(entry.bytesAt, entry.at));
     const cells = table.columns.map(() => reader.cell());
@@ -97,8 +101,8 @@ function announceWrites(state: KernelState, command: Parsed | TransactionPart<Pa
 }
 
 /**
- * Announces the segments of a command's idempotency key, the rows that it writes by key and their new index entries. It
- * reads none.
+ * Starts the disk reads that a command will need, without waiting for them: for its idempotency key, the rows that it
+ * writes by key, and their new index entries.
  */
 export function readAhead(state: KernelState, command: Parsed): void {
   const id = (command as { readonly idempotencyId?: string }).idempotencyId;

@@ -4,8 +4,9 @@ import { replaceExpiries } from '../draft/expiry.ts';
 import type { TableState, TenantState } from '../state/state.ts';
 import { type Edit, forkBranch } from '../storage/collections/ordered-map.ts';
 
-// A fork reads the pages of its state, which later commits change in place. So it is never read again as it is: its
-// writes and totals are moved onto the applied state. That takes time for each changed table, but none for a row.
+// Lets the primary run its next op on top of the previous op's uncommitted writes. The previous fork cannot be used
+// directly, because commits have since changed the pages that it reads. Instead its writes and totals are moved to a
+// new fork of the applied state. The cost depends on the number of changed tables, not rows.
 
 const isWritten = ({ edit }: { readonly edit: Edit | null }): boolean => edit?.branch === forkBranch;
 

@@ -11,7 +11,7 @@ export interface ArgumentRules {
   /** Whether an undefined value counts as absent, except in a key. */
   readonly omitsUndefined?: boolean;
   value(value: unknown, column: string): unknown;
-  /** The result must share no object with the handler. */
+  /** Converts an increment's `where`. The result must share no object with the handler. */
   guard(where: unknown): unknown;
 }
 
@@ -24,14 +24,17 @@ const noNames: readonly string[] = [];
 const textHeaderBytes = 5;
 
 /**
- * Holds the arguments of a usual op. A buffer with less than `freeBytesMin` is replaced, and larger values make it
- * grow.
+ * The size of the shared buffer for packed arguments, enough for a usual op. It is replaced when less than
+ * `freeBytesMin` is free, and grows if a value does not fit.
  */
 const argumentsBytes = 65_536;
 const freeBytesMin = 1_024;
 let packedArguments = /* @__PURE__ */ new PackedWriter(argumentsBytes);
 
-/** Each call changes the buffer's `stamp`, so that a packer notices if another has interrupted it. */
+/**
+ * The shared buffer for the next argument. Each call increments its `stamp`, so that a packer notices if a getter in
+ * its argument has made a nested call.
+ */
 function argumentsBuffer(): PackedWriter {
   if (packedArguments.length > argumentsBytes - freeBytesMin) packedArguments = new PackedWriter(argumentsBytes);
   packedArguments.stamp += 1;
@@ -39,8 +42,8 @@ function argumentsBuffer(): PackedWriter {
 }
 
 /**
- * Lets later calls overwrite all that packers have returned. A buffer that has grown is left to fill up and be
- * replaced.
+ * Resets the shared buffer, so later calls overwrite all arguments packed so far. A buffer that has grown is not reset,
+ * so that it fills up and is replaced by one of the normal size.
  */
 export function releaseArguments(): void {
   if (packedArguments.data.byteLength === argumentsBytes) packedArguments.reset();
@@ -69,7 +72,7 @@ export class FieldPacker {
   private readonly accepts: (fields: PackedFields) => boolean;
   private readonly takesNull: boolean;
   private readonly omitsUndefined: boolean;
-  /** The latest valid names. */
+  /** The column names of the last valid argument, which the next one probably has too. */
   private last: ColumnList | null = null;
 
   /** `accepts` validates the fields. Its result is cached, so it must depend only on their names. */
@@ -80,14 +83,18 @@ export class FieldPacker {
     this.omitsUndefined = member !== 'key' && rules.omitsUndefined === true;
   }
 
-  /** Null means that the call needs the full validation, which words any error. */
+  /**
+   * Packs an argument, or returns null if this fast path cannot. The caller then runs the full validation, which
+   * produces any error message.
+   */
   pack(given: unknown): PackedFields | null {
     if (!isRecord(given)) return null;
     const { last, rules } = this;
     const expected = last === null ? noNames : last.names;
     const slab = argumentsBuffer();
     const { length: from, stamp } = slab;
-    // Null for as long as the names are the expected ones.
+    // The position in the cache of name lists. It stays null, which saves the lookups, while the names match those of
+    // the previous call.
     let step: Step | null = null;
     let count = 0;
     for (const name in given) {

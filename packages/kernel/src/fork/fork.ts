@@ -48,7 +48,10 @@ function mayBeLogged(error: KernelError): boolean {
   return error.code !== 'QuotaExceeded' && names.every((name, i) => (names[i - 1] ?? '') < name);
 }
 
-/** Successive forks append their entries to one buffer, because allocating one costs as much as a small run. */
+/**
+ * The size of the buffer in which successive forks encode their mutations' changes. They share it, because allocating
+ * one costs as much as a small mutation.
+ */
 const sharedEntriesBytes = 131_072;
 let sharedEntries: PackedWriter | undefined;
 
@@ -64,8 +67,8 @@ function entriesBuffer(): PackedWriter {
  * before it. The fork only reads what the state holds, so it can be abandoned in the middle of any call. It is valid
  * until the state is written; after that, only `continueFrom` and its sealed runs are of use.
  *
- * A fork keeps no history, and may lack commands. The log therefore checks each run: by its guard, or else read by
- * read.
+ * A fork keeps no history, and may lack commands. Each run is therefore checked when the log is applied: by its guard,
+ * a digest that shows that the tenant is as the run found it, or else by repeating each of its reads.
  */
 export class Fork {
   /** @internal */
@@ -76,19 +79,24 @@ export class Fork {
    */
   readonly slab = new RecordSlab(true);
   private readonly draft: Draft;
-  /** The entries of all runs. */
+  /** The buffer with the encoded changes of all mutations that this fork has run. */
   private readonly entries = entriesBuffer();
   private readonly entriesFrom = this.entries.length;
-  /** The tenants whose runs get no guard. */
+  /**
+   * The tenants whose mutations are checked by repeating their reads, instead of by a digest of the tenant (a guard).
+   */
   private readonly unguarded = new Set<number>();
   /** Whether the fork's rows may differ from their hashes, so that no guard would be sound. */
   private mayBeInconsistent = false;
-  /** The latest run that the next one can name as its predecessor. */
+  /**
+   * The tenant and position of the latest guarded run. A run of that tenant at the next position needs no digest of its
+   * own, because it relies on this one.
+   */
   private readonly last = { tenantId: 0, position: 0 };
-  /** The guard of the op's first run. */
+  /** The tenant of the op's first mutation, and that tenant's digest before the mutation ran. */
   private first: { readonly tenantId: number; readonly digest: Lanes } | null = null;
   private startPosition = 0;
-  /** Whether the op has changed nothing but rows of that run's tenant. */
+  /** Whether the op has changed nothing but rows of the tenant in `first`. */
   private hasOnlyRows = true;
 
   constructor(state: KernelState, op: ForkedOp) {
@@ -147,8 +155,9 @@ export class Fork {
   }
 
   /**
-   * Lets the next fork overwrite the entries and arguments of recordings, whose memory is still in the processor's
-   * cache. The op must have been encoded, and no recording of any fork may be read afterwards.
+   * Frees the shared buffers of changes and arguments for the next fork, which reuses them while they are still in the
+   * processor's cache. Call it only after the op has been encoded. No `Recording` of any fork may be read afterwards.
+   *
    * @internal
    */
   releaseRecordings(): void {
@@ -211,14 +220,18 @@ export class Fork {
     return outcome;
   }
 
-  /** Passes over commands that no function can see. */
+  /**
+   * Advances the position past commands that the fork need not apply, because no function in this op can see their
+   * effects.
+   */
   skip(commands: number): void {
     this.draft.position += commands;
   }
 
   /**
-   * Whether the log would answer a call without its run: the tenant is missing, frozen, away or over its rate, or the
-   * key has an outcome.
+   * Whether a call's outcome does not depend on its handler, which then need not run. That is so if the tenant is
+   * missing, frozen, served by another cluster or over its rate quota, or if the idempotency key already has an
+   * outcome.
    */
   needsNoRun(tenantId: number, idempotencyId: string | undefined): boolean {
     const { draft } = this;
@@ -257,7 +270,10 @@ export class Fork {
     last.position = draft.position;
   }
 
-  /** Call it if the latest call is logged without its run, so that the next run does not name it as its predecessor. */
+  /**
+   * Makes the next mutation carry its own digest of the tenant, instead of relying on the previous one. Call it if the
+   * latest call is logged without its recorded run.
+   */
   forgetRun(): void {
     this.last.tenantId = 0;
   }
@@ -337,8 +353,8 @@ export class Fork {
     const rejection = error && storedForm(error);
     if (error !== undefined && (rejection === undefined || !mayBeLogged(error))) return null;
     const { commandWork: work, commandSurcharge: surcharge } = spentNow(this.draft);
-    // The entries need no copy. Terminating a later handler can interrupt the buffer's growth, but not change its
-    // content.
+    // Refer to the shared buffer without copying. That is safe: terminating a later handler can interrupt the buffer's
+    // growth, but cannot change bytes that are already written.
     return { parts, work, surcharge, rejection, memory: entries, from: writer.from, to: entries.length };
   }
 }

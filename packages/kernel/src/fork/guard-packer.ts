@@ -9,12 +9,15 @@ import { type ArgumentRules, packValue } from './field-packer.ts';
 /** The converted `where` that all guards with the same columns and operators share, without their operands. */
 interface GuardForm {
   readonly shape: WhereShape;
-  /** For each operand of the shape, its index among the handler's operands. SQL's null rules add nulls. */
+  /**
+   * For each operand of the converted `where`, its index among the handler's operands. Null stands for a null operand
+   * that the conversion added to follow SQL's rules for null.
+   */
   readonly sources: readonly (number | null)[];
 }
 
 const comparisons: readonly string[] = ['gte', 'gt', 'lte', 'lt', 'eq', 'ne'];
-/** Longer guards are rare, and would fill the cache of forms. */
+/** The most conditions in a `where` whose form is cached. Longer ones are rare, and would fill the cache. */
 const conditionsMax = 16;
 
 let packers = 0;
@@ -38,7 +41,10 @@ export class GuardPacker {
     this.rules = rules;
   }
 
-  /** Null means that the call needs the full validation, which words any error. */
+  /**
+   * Packs a `where`, or returns null if this fast path cannot. The caller then runs the full validation, which produces
+   * any error message.
+   */
   pack(given: unknown): PackedWhere | null {
     const operands: unknown[] = [];
     const step = walk(currentRoots().guards.to(this.root), given, operands, false);
@@ -60,8 +66,8 @@ export class GuardPacker {
     try {
       where = this.convert(JSON.parse(step.json())[this.root]);
     } catch {
-      // The operands were replaced by their indexes, and a typed table refuses a number for a timestamp. Such a guard
-      // takes the full validation.
+      // The conversion can fail merely because the operands were replaced by their indexes: a typed table refuses a
+      // number for a timestamp, for example. Such a `where` is converted anew for each call.
       return false;
     }
     if (where === null || where.shape.arities === null) return false;
@@ -73,7 +79,10 @@ export class GuardPacker {
   }
 }
 
-/** Collects the operands of a guard or of one column's operators. Null if it is not of the usual kind. */
+/**
+ * Collects the operands of a `where`, or of one column's operators, and returns its place in the cache of forms. Null
+ * unless it only compares columns with non-null scalars.
+ */
 function walk(from: Step, given: unknown, operands: unknown[], areOperators: boolean): Step | null {
   const names = isRecord(given) ? Object.keys(given) : [];
   if (names.length === 0 || names.length > conditionsMax) return null;

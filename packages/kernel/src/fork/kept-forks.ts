@@ -7,7 +7,10 @@ export interface KeptFork {
   readonly fork: Fork;
   /** The bodies that were proposed for the op. */
   readonly bodies: readonly Uint8Array[];
-  /** The idempotency keys that its runs take, which a fork does not store. */
+  /**
+   * The idempotency keys that the op's mutations have used. They are listed here because a fork does not remember
+   * outcomes.
+   */
   readonly keys: ReadonlyMap<string, string | undefined>;
 }
 
@@ -18,20 +21,27 @@ interface SealedOp {
   readonly slab: RecordSlab;
 }
 
-/** A primary has at most two expanded ops in flight. */
+/** The most ops whose forks are kept. A primary has at most two ops in flight for which it has run mutations. */
 const opsMax = 2;
-/** The most that an op may have written. A single run can write far more than a usual op, and is then not kept. */
+/**
+ * A fork is kept only if its op has written at most this many bytes. A single mutation can write far more than a usual
+ * op.
+ */
 const writtenBytesMax = 2_097_152;
 
 /**
- * What a primary keeps of its forks until their ops are applied: the sealed runs of each, and the whole of the latest.
- * This only saves work. It may be dropped at any time, and is compared with the log and the state before it is used.
+ * What a primary keeps from running mutations until their ops are applied: the rows that each fork has built, and the
+ * latest fork itself, on which the next op can continue. This only saves work. It may be dropped at any time, and is
+ * compared with the log and the state before it is used.
  */
 export class KeptForks {
   private sealed: SealedOp[] = [];
   private latest: KeptFork | null = null;
 
-  /** Call it before expanding an op. An earlier expansion of the same op was never prepared. */
+  /**
+   * Removes and returns the latest fork. Call it before running the mutations of `op`. It also drops anything kept for
+   * `op` or later, because such an earlier attempt was never prepared.
+   */
   takeBefore(op: number): KeptFork | null {
     const { latest } = this;
     this.latest = null;

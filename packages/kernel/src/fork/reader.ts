@@ -25,11 +25,14 @@ export type ReadState = Pick<KernelState, 'tables' | 'tenants' | 'restored'>;
 /** How a function reads one tenant's tables. Without `table`, every read is a query. */
 export interface Reader {
   readonly tenantId: number;
-  /** For resolving a call's names. Using it does not count as a read. */
+  /** The state, for resolving the table and column names in a call. Using it is not recorded as a read. */
   readonly state?: ReadState;
   /** Whether `get` can read from this name. */
   isTable(name: string): boolean;
-  /** Undefined also for a projection or a system table, which need `query`. It is valid until the next write. */
+  /**
+   * The table with this name, valid until the next write. Undefined if there is none, and for a projection or a system
+   * table, which must be read with `query`.
+   */
   table?(name: string): TableState | undefined;
   /** Why the tables do not have these types. It does not count as a read. */
   typesProblem?(types: ExpectedTypes): KernelError | undefined;
@@ -38,7 +41,9 @@ export interface Reader {
   /** The row with this validated primary key, or null. `shown` must be for the table's present columns. */
   get(table: string, key: Fields, shown?: RowReader): Result<Row | null, KernelError>;
   /**
-   * Reads some columns of a row. Undefined means that it takes a query, for example because the key is incomplete.
+   * Reads some columns of a row by its key. Returns null if there is no such row, and undefined if the caller must use
+   * `query` instead, for example because the key is incomplete.
+   *
    * @internal
    */
   select?(table: TableState, key: PackedFields, shown: RowReader): Row | null | undefined;
@@ -52,8 +57,9 @@ export type Source =
   | { readonly query: Query; readonly followed?: readonly FollowedRelation[] };
 
 /**
- * Undoes later writes in an old version of a map before a handler reads it. A small new overlay is left for the handler
- * to build, which is safe, because most maps are not read at all.
+ * Undoes later writes in an old version of a map before a handler reads it. It skips a map with few such writes and no
+ * overlay yet, because most maps are never read. If the handler does read it, building a new overlay is safe even if
+ * the handler is terminated.
  */
 function catchUp(map: RecordMap<unknown> | undefined): void {
   if (map === undefined) return;
@@ -62,8 +68,9 @@ function catchUp(map: RecordMap<unknown> | undefined): void {
 }
 
 /**
- * Prepares an earlier state for a `StateReader`, until the next write. Reading such a state extends overlays that other
- * readers share, and a termination could leave them half written.
+ * Prepares an earlier state for a `StateReader`; the preparation lasts until the next write. Reading an earlier state
+ * first undoes later writes, in overlays that other readers share. That is done here, outside the handler, because
+ * terminating the handler could leave an overlay half written.
  */
 export function catchUpTenant(state: KernelState, tenantId: number): void {
   const prefix = tenantKey(tenantId);

@@ -34,7 +34,7 @@ import { isSignedOut } from '../state/sign-outs.ts';
 import type { TableState } from '../state/state.ts';
 import type { Reader, ReadState } from './reader.ts';
 
-/** Stands for a run that is outdated. Its position 0 matches no command. */
+/** A placeholder for a logged mutation that always fails as a conflict, because no command has position 0. */
 const staleRun: LoggedMutation = { position: 0, digest: null, changes: null };
 
 type Part = Parsed<TransactionPart['type']>;
@@ -71,7 +71,10 @@ export class Recording implements Reader {
   isWriting = false;
   private readonly draft: Draft;
   private readonly usedBytesBefore: number;
-  /** For each write, the two arguments that its form lacks. Both are undefined for a whole command. */
+  /**
+   * Two entries for each item of `writes`: the `fields` and `changes` that were passed to `writeRow`. Both are
+   * undefined if the item is already a complete command.
+   */
   private readonly given: (PackedFields | undefined)[] = [];
   private readonly found = new FoundRows();
 
@@ -170,8 +173,8 @@ export class Recording implements Reader {
 
   /** @internal */
   select(table: TableState, fields: PackedFields, shown: RowReader): Row | null | undefined {
-    // Without a guard, fall back to a query. A recorded read of the whole row would also conflict with changes to
-    // unselected columns.
+    // If the log will check this mutation read by read (`run` is undefined), fall back to a query. A recorded read of
+    // the whole row would also conflict with changes to unselected columns.
     const key = this.run && checkedKey(table, fields, this.draft.version);
     if (typeof key !== 'string') return undefined;
     rowChecks.bytesLeft = checkedBytesMax.read;
@@ -229,7 +232,10 @@ export class Recording implements Reader {
     return this.endWrite(deferredCount, applyRow(this.draft, table, form, fields, changes, this.found));
   }
 
-  /** Returns the number of tests that earlier writes have deferred. */
+  /**
+   * Records the start of a write. Returns how many constraint checks earlier writes have deferred, so that `endWrite`
+   * can tell which ones this write added.
+   */
   private beginWrite(write: Part, fields: PackedFields | undefined, changes: PackedFields | undefined): number {
     this.given.push(fields, changes);
     this.writes.push(write);
@@ -249,8 +255,9 @@ export class Recording implements Reader {
     draft.context.result = undefined;
     if (problem !== undefined) return err(problem);
     if (result === undefined || ('inserted' in result && !('row' in result))) return noResult;
-    // Record a result with `more` even under a guard. If the run is logged as commands, the op's limits could end the
-    // search at a different row.
+    // Record the result as a read for the log to check. A bulk write's result (it has `more`) needs that even if the
+    // tenant is unchanged: if the mutation is logged as commands, the op's limits could end the search at a different
+    // row.
     if (this.run === undefined || 'more' in result) this.reads.push({ after, digest: writeDigest(result) });
     return ok(result);
   }

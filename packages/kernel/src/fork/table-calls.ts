@@ -9,7 +9,7 @@ import { GuardPacker } from './guard-packer.ts';
 
 /** A way to write one row of a table, with the packers of the arguments that `applyRow` takes. */
 export interface RowMethod {
-  /** The command without its tenant and those arguments. */
+  /** The template of the command, without its tenant and without the values that `fields` and `changes` pack. */
   readonly form: RowWrite;
   readonly fields: FieldPacker;
   readonly changes: FieldPacker | null;
@@ -17,8 +17,8 @@ export interface RowMethod {
 
 /**
  * Parses a handler's calls on single rows of one table. The names in a call are its form, which is validated once. Each
- * call then only checks and packs its values. Null means that the call needs the full validation, which words any
- * error.
+ * call then only checks and packs its values. If a method returns null, the caller must run the full validation, which
+ * produces any error message.
  */
 export class TableCalls {
   private readonly table: string;

@@ -16,7 +16,7 @@ const keyOffset = 36;
 /** A flag in the key's length, which says that the old row is stored as a difference (row-difference.ts). */
 const differenceFlag = 0x8000;
 
-/** The start of a block, which holds whole changes. */
+/** A block whose first `length` bytes hold complete changes. */
 export interface FilledBlock {
   readonly block: Block;
   readonly length: number;
@@ -52,18 +52,24 @@ export interface RowChange {
   readonly after: RowView | null;
   readonly beforeHash: Lanes;
   readonly afterHash: Lanes;
-  /** A row of the change that lies in its record. Copying the key from there is faster than encoding it. */
+  /**
+   * The old or the new row, if its key is stored in front of it. Copying the key's bytes from there is faster than
+   * encoding `key`.
+   */
   readonly keyed?: RowView;
   readonly shared?: SharedCells | undefined;
 }
 
-/** Changes that are trimmed together. Trimming needs none of a stored chunk's blocks. */
+/**
+ * A finished run of changes, the unit in which history is trimmed. These fields suffice to trim it without reading its
+ * blocks from disk.
+ */
 export interface FullChunk {
   /** Its height in a `ChunkTree`. */
   readonly height: 0;
   readonly firstTimestamp: number;
   readonly lastPosition: number;
-  /** The link of its last change. */
+  /** The value of the log's hash chain after the chunk's last change. */
   readonly link: Lanes;
   readonly lastTimestamp: number;
   readonly version1Bytes: number;
@@ -78,7 +84,10 @@ export interface FullChunk {
 export interface ChangeChunk {
   earlier: EarlierBlock | null;
   block: Block;
-  /** The bytes written to the block by any state. States share a block while each appends after the last. */
+  /**
+   * How many bytes any state has written to the block. Successive states share the block, and a chunk may append in
+   * place only while this equals its own `length`.
+   */
   written: { length: number };
   /** The bytes of the block that belong to this chunk, and the number of changes in them. */
   length: number;
@@ -89,7 +98,10 @@ export interface ChangeChunk {
   lastShape: number;
   lastPosition: number;
   lastTimestamp: number;
-  /** Its size under each accounting. Where chunks end depends on `version1Bytes` under both. */
+  /**
+   * The chunk's size by the byte-counting rules of protocol versions 1 and 2. `version1Bytes` decides where a chunk
+   * ends, whichever version is in force.
+   */
   version1Bytes: number;
   version2Bytes: number;
 }
@@ -130,7 +142,10 @@ const lastBlock = ({ block, length, count, lastPosition }: ChangeChunk): ChangeB
   lastPosition,
 });
 
-/** The changes that a chunk has so far, which must be at least one. `link` is that of the last. */
+/**
+ * An immutable snapshot of a chunk, which must have at least one change. `link` is the hash chain's value after its
+ * last change.
+ */
 export function sealChunk(chunk: ChangeChunk, link: Lanes): FullChunk {
   const blocks = [lastBlock(chunk)];
   for (let each = chunk.earlier; each !== null; each = each.earlier) blocks.push(each.block);
@@ -193,8 +208,8 @@ export function fitChunk(chunk: ChangeChunk): void {
 }
 
 /**
- * A block grows up to `logBlockBytes`, or to the size of its only change. That bounds what a rejected transaction
- * copies.
+ * Makes space for a change of this size. A block grows only up to `logBlockBytes`, unless a single change is larger.
+ * That bounds the cost of copying the block, as the next write must after a rejected transaction.
  */
 function reserve(chunk: ChangeChunk, bytes: number): void {
   const { length } = chunk;
@@ -325,7 +340,8 @@ export class ChangeView implements WriteToLog {
     this.tenantId = tenantId;
     this.table = table;
     const hasBefore = data.getInt32(beforeAt) > 0;
-    // A removal by session 0 is either an expiry or a timer's Delete, so the row's expiry time must tell them apart.
+    // Session 0 is the cluster itself, which removes a row either because it has expired or for a timer's Delete. The
+    // row's expiry time tells the two apart.
     const hasExpired =
       hasBefore &&
       !hasAfter &&

@@ -86,7 +86,7 @@ function writeKey(writer: PackedWriter, data: DataView, from: number, to: number
   writer.endLength(start);
 }
 
-/** Bytes of the part of a change's key after the log's. */
+/** A change's key is its log's key followed by this many bytes: its position, and its index within that position. */
 export const changeKeyBytes = 16;
 
 /**

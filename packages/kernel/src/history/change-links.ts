@@ -20,8 +20,8 @@ import {
 // The hashes of a log's changes form a chain, so the newest link stands for all of them in the state hash.
 
 /**
- * What a link hashes: the previous link, four i64, three hashes and the table's name. The last 16 bytes are the hash's
- * slack.
+ * A reused buffer for the input of one link of the hash chain: the previous link, four i64, three hashes and the
+ * table's name. The hash function needs the 16 spare bytes at the end.
  */
 const linked = new DataView(new ArrayBuffer(96 + nameLengthMax + 16));
 /** The name that is in `linked`. */
@@ -71,7 +71,7 @@ function hashRow(out: Digest, seed: Lanes, data: DataView, at: number, rowAt: nu
   return out;
 }
 
-/** Follows a chain through stored changes, whose rows it hashes afresh. */
+/** Recomputes a log's hash chain from its stored changes, hashing each row again. */
 export class Relinker {
   readonly link: Digest;
   private readonly tenantId: number;

@@ -38,19 +38,25 @@ export interface ChangeLog {
   retainSeconds: number | null;
   /** The log has all changes above this position. Until it is first trimmed, that is the tenant's creation. */
   floor: number;
-  /** The link of the last trimmed change. */
+  /** The value of the hash chain after the last trimmed change. */
   floorLink: Lanes;
-  /** Null until the log is trimmed under protocol version 3. */
+  /**
+   * How far each table, topic and inbox has been trimmed. Null until the log is first trimmed under protocol version 3
+   * or later.
+   */
   trimmed: TrimmedChannels | null;
   full: ChunkTree | null;
   /** The newest changes, unless `storedOpen` has them. */
   open: ChangeChunk;
-  /** The open chunk of a log that has not changed since a checkpoint. Null in a draft's own log. */
+  /**
+   * Takes the place of `open` while the log is unchanged since a checkpoint, so that the newest changes need not stay
+   * in memory. Null in a log that a draft is writing.
+   */
   storedOpen: ChunkTree | null;
   /** Derived: the sums over all chunks. */
   version1Bytes: number;
   version2Bytes: number;
-  /** The link of the newest change. */
+  /** The value of the hash chain after the newest change. */
   readonly link: Digest;
 }
 

@@ -10,7 +10,7 @@ import { type ChunkNode, isChunk } from './chunk-tree.ts';
 /** Yields the bytes of each block that it has checked, and returns whether all were intact. */
 export type Checking = Generator<number, boolean, undefined>;
 
-/** `before` is the link that precedes the chunk. */
+/** Checks that a chunk's changes hash to its `link`. `before` is the hash chain's value before the chunk. */
 export function* checkChunk(tenantId: number, before: Lanes, chunk: FullChunk): Checking {
   const relinker = new Relinker(tenantId, before);
   const shapes = shapesOf(chunk);
@@ -52,8 +52,8 @@ function* checkResident(tenantId: number, before: Lanes, node: ChunkNode): Check
 }
 
 /**
- * The check of the log's next part above a position, and where that part ends. It reads no segment. Null after the
- * last.
+ * Finds the next chunk above a position, and returns the steps that check it and the position at which it ends. Parts
+ * that are only on disk are passed over unchecked. Null at the end of the log.
  */
 export function nextResidentCheck(log: ChangeLog, position: number): { through: number; steps: Checking } | null {
   let before = log.floorLink;

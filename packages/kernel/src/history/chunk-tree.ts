@@ -3,8 +3,8 @@ import type { FullChunk } from './change-chunk.ts';
 import { Pageable } from './pageable.ts';
 
 // The full chunks of a log are the leaves of an immutable tree, which grows on the right and is trimmed on the left. A
-// chunk's link decides whether it starts new nodes, so equal logs have equal trees, and only the nodes at the two edges
-// ever change.
+// chunk's hash (`link`) decides whether it starts new nodes, so equal logs have equal trees, and only the nodes at the
+// two edges ever change.
 
 /** A node has 32 children on average. */
 const fanoutBits = 5;

@@ -43,7 +43,7 @@ export function nodePlain(node: ChunkNode): Plain {
 
 const areNaturals = (value: unknown): value is readonly number[] => Array.isArray(value) && value.every(isNatural);
 
-/** Links that no node has taken yet. */
+/** The segment names that remain to be assigned while a segment's nodes are decoded in order. */
 interface Unread {
   readonly branches: Checksum[];
   readonly leaves: Checksum[];

@@ -12,7 +12,8 @@ export interface Loader<T> {
 const sized = <T>(value: T, loader: Loader<T>): Sized<T> => ({ value, bytes: loader.bytesOf(value) });
 
 /**
- * An immutable part of a change log. All states that have it share this object, so they release its memory together.
+ * An immutable part of a change log, held in memory or loaded from its segment on demand. All states that contain the
+ * part share this object, so one `release` frees it for all of them.
  */
 export class Pageable<T extends object> {
   private value: T | null;

@@ -48,7 +48,10 @@ class LogWriter {
     this.loaders = loadersOf(cache);
   }
 
-  /** `before` is the link that precedes the tree. */
+  /**
+   * Stores a tree of chunks, and returns its segment's name. `before` is the hash chain's value before its first
+   * change.
+   */
   tree({ children }: ChunkTree, before: Lanes): SegmentSteps<Checksum> {
     return this.once(children, this.loaders.nodes, (nodes) => this.nodes(nodes, before));
   }
@@ -85,7 +88,10 @@ class LogWriter {
     return yield* storeLinked({ value, branches, leaves }, this.cache.hasher);
   }
 
-  /** A segment's checksum would vouch for changes that were damaged in memory, so they are rehashed first. */
+  /**
+   * Rehashes a chunk's changes before they are stored. A change that is corrupt in memory would otherwise get a valid
+   * segment checksum, and go unnoticed.
+   */
   private *check(chunk: FullChunk, before: Lanes): SegmentSteps<void> {
     if (chunk.blocks.every(({ content }) => content.nameIn(this.loaders.blocks) !== undefined)) return;
     const steps = checkChunk(this.tenantId, before, chunk);
@@ -117,7 +123,10 @@ class LogWriter {
   }
 }
 
-/** The `open` of all logs with a `storedOpen`. A draft replaces it before it writes. */
+/**
+ * An empty chunk, shared as `open` by all logs whose newest changes are in `storedOpen`. A draft replaces it before it
+ * writes.
+ */
 const noChanges = /* @__PURE__ */ emptyChunk(0);
 
 export function* storeChangeLog(log: ChangeLog, cache: PageCache, isCompared = false): SegmentSteps<StoredChangeLog> {
@@ -128,8 +137,9 @@ export function* storeChangeLog(log: ChangeLog, cache: PageCache, isCompared = f
   if (full !== null) branches.push(yield* writer.tree(full, floorLink));
   if (open !== null) {
     branches.push(yield* writer.tree(open, full?.link ?? floorLink));
-    // Free the open chunk by changing the captured log in place. That reaches the current state only if the tenant has
-    // been idle. Otherwise the state has a newer log, whose open chunk is in use.
+    // Free the open chunk's memory by changing the checkpointed log object in place. If the tenant has written nothing
+    // since, the current state has that same object. If it has written, the current state has a newer log, which keeps
+    // its own open chunk.
     writer.releases.push(() => {
       [log.storedOpen, log.open] = [open, noChanges];
     });

@@ -18,9 +18,14 @@ export interface TrimmedChannels {
   readonly positions: ReadonlyMap<Channel, number>;
 }
 
-/** Bounds the log's header, which is hashed at each trim. */
+/**
+ * The most channels whose last trimmed position is recorded. It bounds the log's header, which is hashed at each trim.
+ */
 const channelsMax = 1_024;
-/** Chunks whose changes one trim examines one by one: a few milliseconds. Further chunks count as a whole. */
+/**
+ * The most chunks whose changes one trim reads to find their channels, which takes a few milliseconds. Any further such
+ * chunk counts as a loss for every channel.
+ */
 export const examinedChunksMax = 64;
 
 /** The number of a channel: the FNV-1a hash of its kind and name. */

@@ -17,8 +17,8 @@ import type { MoveRecord } from '../state/state.ts';
 import { moveDigest } from './move-digest.ts';
 import { finishCopy, storePart } from './store-part.ts';
 
-// Each step compares the tenant's record with what it expects, so it is safe to repeat, to delay or to race with
-// another mover.
+// Applies the steps of moving a tenant between clusters. Each step first checks that the tenant's move record is in the
+// expected phase, so a step may safely be repeated, delayed, or sent by two processes at once.
 
 type Failure = KernelError | undefined;
 type StepName = MoveTenant['step'];
@@ -169,8 +169,8 @@ const finish: Step<'finish'> = (draft, command, record) => {
 };
 
 /**
- * Discards the target's copy. A `discarded` record names a copy only if that copy has never served, because the source
- * may then serve again.
+ * Discards the target cluster's copy of the tenant. The `discarded` record gets the copy's id only if that copy was
+ * never activated, because the source takes the id as proof that it may serve the tenant again.
  */
 const discard: Step<'discard'> = (draft, command, record) => {
   const { tenantId, copy } = command;

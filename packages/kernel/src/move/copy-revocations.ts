@@ -15,9 +15,9 @@ import {
 } from '../state/revocations.ts';
 import { type PartWriter, partWork } from './part-writer.ts';
 
-// A revocation that names no tenant may cover a token of the moving one, so it must travel. Its subject may also be
-// another tenant's user, or a different user at the target. It therefore travels as a hash, and applies there only to
-// the moved tenant.
+// A move copies the source's cluster-wide revocations, because they may cover tokens of the moving tenant. But a
+// revoked subject may be another tenant's user, and the same name may mean a different user at the target. So the
+// subject is sent as a hash, and is revoked at the target only for the moved tenant.
 
 type Cells = Revocation['cells'];
 
@@ -33,7 +33,10 @@ const scopedEntriesMax = revocationsMax / 2;
  */
 const bookmarkOf = ({ a, b, c, d }: Revocation): string => `#${new Digest(a, b, c, d).hex()}`;
 
-/** The key from which a pass continues. If the marked entry has been pruned or renewed, the pass starts again. */
+/**
+ * The key at which a scan of the revocations resumes, given a key or a bookmark from `bookmarkOf`. If the bookmarked
+ * entry has been pruned or renewed, the scan starts again.
+ */
 function keyAt(entries: Revocations['entries'], place: string): string {
   if (!place.startsWith('#')) return place;
   const { a } = Digest.fromHex(place.slice(1));
@@ -81,7 +84,10 @@ export function readRevocations(
   return true;
 }
 
-/** The entry that a copied revocation joins. Undefined if a part may not hold it. */
+/**
+ * The kind and value under which this cluster stores a revocation that a move has copied. Undefined if the revocation
+ * is invalid for this tenant or protocol version.
+ */
 function entryName(draft: Draft, tenantId: number, cells: Cells): readonly [Cells[0], string] | undefined {
   const [kind, value] = cells;
   if (kind === 'tokenId' || !draft.rules.revokesPerTenant) return kind === 'subjectHash' ? undefined : [kind, value];

@@ -7,7 +7,8 @@ import { digestWithoutShares } from '../state/idempotency-window.ts';
 import { lineageOf } from '../state/lineage.ts';
 import { findTenant, type IndexState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
 
-// Defines what a move carries, for both the parts and the comparison.
+// Defines which of a tenant's data a move carries. Both the copying and the digest that compares the two clusters use
+// these definitions.
 
 /** A state or a draft. */
 type Holder = Omit<KernelState, 'spent' | 'metrics' | 'branch'>;
@@ -38,8 +39,9 @@ export function tablesOf({ tables }: Pick<KernelState, 'tables'>, tenantId: numb
 }
 
 /**
- * A hash of all that moves with a tenant, from the sums that the state maintains. Revocations belong to the whole
- * cluster, so a copy gives the source's position up to which it has merged them.
+ * A hash of all the data that moves with a tenant, computed from the state's running digests. Revocations belong to a
+ * whole cluster and differ between source and target, so only `revokedThrough` is hashed: the source's position up to
+ * which they have been copied.
  */
 export function moveDigest(state: Holder, tenantId: number, revokedThrough = state.revocations.position): string {
   const [input, digest] = [new PackedWriter(), new Digest()];

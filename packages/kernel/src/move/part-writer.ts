@@ -1,13 +1,13 @@
 import { Digest, PackedWriter, type Plain, zeroDigest } from '@kimberlite/language/packed';
 import { formatCursor, type PartCursor } from '../schema/part-cursor.ts';
 
-// A part starts with three packed cells: the cursor that it continues, the next cursor, and whether it is current.
-// Items follow,
-// each as kind u8 · length u32 · body. A body is as in the flat encoding, except where its kind says otherwise.
+// A move copies a tenant in pieces called parts. A part starts with three packed cells: the cursor that it continues,
+// the next cursor, and whether it brings the copy up to date. Items follow, each as kind u8 · length u32 · body. A body
+// is as in the flat encoding, except where its kind says otherwise.
 
 export const itemKinds = {
   tenant: 0,
-  /** Null. Drops all tables. */
+  /** Drops all tables of the copy. The body is null. */
   restart: 1,
   /** A table with its constraints, indexes and projections. Replaces any table that holds one of their names. */
   definition: 2,
@@ -21,13 +21,19 @@ export const itemKinds = {
   /** A stored outcome: its position and its value. */
   outcome: 7,
   version1Outcome: 8,
-  /** A position, and the most outcomes to remove below it. */
+  /**
+   * Evicts the copy's oldest idempotency outcomes. The body is a position, and the most outcomes to remove below that
+   * position.
+   */
   eviction: 9,
   /** The change log's header. */
   log: 10,
   change: 11,
   revocation: 12,
-  /** An index, whether it is the last, and bytes of a larger item. */
+  /**
+   * A piece of an item that is too large for one part. The body is the piece's index, whether it is the last, and its
+   * bytes.
+   */
   fragment: 13,
 } as const;
 
@@ -44,7 +50,7 @@ const fragmentBytes = 327_680;
 /** Outcomes that one item evicts. */
 export const evictedOutcomesMax = 256;
 
-/** The work of storing each kind of data, and that after which a part ends. */
+/** The target's estimated work to store each kind of data. A part ends once its total reaches `max`. */
 export const partWork = {
   max: 8_000,
   entry: 2,
@@ -87,7 +93,10 @@ export class PartWriter {
     this.workLeft -= work;
   }
 
-  /** Adds a short item that parts repeat. Its bytes do not count, so that even the smallest part makes progress. */
+  /**
+   * Adds a short item that is repeated in many parts, such as the tenant's entry. It does not count towards the part's
+   * size limit, so that even the smallest part has space for new data.
+   */
   header(kind: keyof typeof itemKinds, value: Plain): void {
     this.begin(kind).plain(value);
     this.items.endLength(this.bodyAt);
@@ -116,7 +125,10 @@ export class PartWriter {
     return isComplete;
   }
 
-  /** Replaces the latest item. Returns whether the fragment is its last. */
+  /**
+   * Replaces the oversized item that was just written by its next unsent fragment. Returns whether that fragment is the
+   * last.
+   */
   private keepNextFragment(): boolean {
     const { items, itemAt, cursor } = this;
     const hash = new Digest().hash(zeroDigest, items.data, itemAt, items.length).hex();

@@ -4,8 +4,9 @@ import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-wind
 import { buildOutcome, type OutcomeView, withoutShare } from '../state/outcome-record.ts';
 import { evictedOutcomesMax, type PartWriter, partWork } from './part-writer.ts';
 
-// A window gains outcomes only at its end. It loses its oldest, those whose ids a newer one reuses, and those that the
-// journal lists.
+// Copies a moving tenant's idempotency window. New outcomes are only appended, so a position tracks the progress. An
+// outcome is removed in three cases: it is the oldest, a newer one reuses its key, or it is evicted out of order, which
+// the move's journal records.
 
 /** Returns false if the part has taken only a fragment. */
 function writeOutcome(out: PartWriter, outcome: OutcomeView): boolean {
@@ -40,15 +41,16 @@ const unusedPosition = 1;
 const positionKeyBytes = 8;
 
 /**
- * Removes the outcome that an entry of the journal names. A target of an earlier release can only evict its oldest
- * outcomes, so this one is first replaced by a placeholder with the same id, which is older than all others.
+ * Adds items that remove an evicted outcome, named by a journal entry, from the copy. A target of an earlier release
+ * can only evict its oldest outcomes. So one item replaces the outcome by a placeholder with the same key and the
+ * lowest position, and a second evicts the placeholder.
  */
 export function removeEvicted(out: PartWriter, entry: string): void {
   if (intOfKey(entry) > out.cursor.outcomePosition) return;
   const when = { position: unusedPosition, timestamp: 0 };
   const outcome = { ok: true, op: 0, isReplay: false, ...when } as const;
   const placeholder = { idKey: entry.slice(positionKeyBytes), commandHash: zeroDigest, outcome, ...when };
-  // The tenant only seeds the record's hash, which a part does not carry.
+  // Any tenant id will do here. It only seeds the record's hash, which is not sent.
   writeOutcome(out, buildOutcome(0, placeholder, false));
   writeEviction(out, unusedPosition + 1, 1);
 }
@@ -58,7 +60,8 @@ export function readOutcomes(out: PartWriter, window: IdempotencyWindow | undefi
   const { cursor } = out;
   const end = cursor.position + 1;
   if (window === undefined) return shrinkCopy(out, 0, end);
-  // After the journal has overflowed, the copy's window starts again.
+  // When copying from the start, first remove all outcomes that the copy has. It has some if the move's journal
+  // overflowed and the cursor was reset.
   if (cursor.outcomePosition === 0 && !shrinkCopy(out, 0, end)) return false;
   for (const at = window.outcomes.ascend(intKey(cursor.outcomePosition + 1)); at.key !== undefined; at.next()) {
     const outcome = at.value;

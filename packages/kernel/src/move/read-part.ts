@@ -24,7 +24,7 @@ export interface PartRead {
   readonly cursor: string;
   /** Whether the copy then equals the state that was read. */
   readonly isCurrent: boolean;
-  /** That state's `moveDigest`, if `isCurrent`. */
+  /** The `moveDigest` of the state that the part was read from, or null unless `isCurrent`. */
   readonly digest: string | null;
   /** Whether the copy only waits for the build of an index, a projection or an alteration. */
   readonly isBuilding: boolean;
@@ -60,8 +60,8 @@ function readChunk(out: PartWriter, writer: MutationWriter, chunk: FullChunk): b
 }
 
 /**
- * Adds the tenant's history to a part. A log loses only whole chunks. If trimming has passed the cursor, the copy
- * continues from the floor.
+ * Adds the tenant's history to a part. If the source has meanwhile trimmed chunks beyond the cursor, copying continues
+ * at the oldest retained chunk.
  */
 function readHistory(out: PartWriter, log: ChangeLog | undefined): boolean {
   if (log === undefined) return true;
@@ -108,8 +108,8 @@ export function readPart(
   const out = new PartWriter(cursor, bytesMax);
   const tables = new TablesReader(state, tenantId, out);
   out.header('tenant', carriedTenant(state, tenant));
-  // The journal comes first, so that it stays short. Outcomes and history follow the rows, because the source keeps
-  // trimming them.
+  // Copy the changed rows that the journal lists first, so that the journal stays short. Copy outcomes and history
+  // after the tables, because the source keeps trimming them, so copying them early would be wasted.
   const hasAll =
     tables.readJournal(journal) &&
     tables.readScan() &&

@@ -72,7 +72,10 @@ export class TablesReader {
     return rows;
   }
 
-  /** Adds the current rows of the journal's keys, unless the scan has yet to reach them. */
+  /**
+   * Adds the current version of each row that the journal lists as changed. It skips rows that the table scan has not
+   * reached, since the scan will copy those.
+   */
   readJournal(journal: TableState): boolean {
     const { out } = this;
     const { cursor } = out;
@@ -164,7 +167,7 @@ export class TablesReader {
   private addChanged(table: TableState, key: string): void {
     const { out } = this;
     this.select(table);
-    // The target also removes its own version of the row.
+    // Count an extra row's work, because the target must also remove its old version of the row.
     out.spend(this.rowWork);
     const row = table.rows.get(key);
     if (row !== undefined) return this.addRow(row.memory.data, row.from, row.to);

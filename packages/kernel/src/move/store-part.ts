@@ -66,8 +66,8 @@ function readDefinition(into: PartialState, tenantId: number, reader: PackedRead
 }
 
 /**
- * Adds an empty table. One that holds any of its names is out of date, so a later part brings it again if it still
- * exists.
+ * Adds an empty table to the copy. Any table that already uses its name, or the name of one of its indexes or
+ * projections, is outdated and is dropped. If the source still has that table, a later part brings it again.
  */
 function storeDefinition(draft: Draft, tenantId: number, reader: PackedReader): boolean {
   const read = newPartialState();
@@ -92,8 +92,8 @@ function storeDefinition(draft: Draft, tenantId: number, reader: PackedReader): 
 }
 
 /**
- * Stores a row's value, which ends at `end`. Rows of different ages need not satisfy constraints, so only sizes are
- * tested.
+ * Stores a copied row, whose value ends at `end`. It checks the row's form and size but no constraints, because rows
+ * that were copied at different times need not satisfy them together.
  */
 function storeCopiedRow(draft: Draft, own: TableState, reader: PackedReader, end: number): boolean {
   const first = reader.i64();
@@ -120,7 +120,7 @@ const listOf = (value: Plain): readonly Plain[] => (Array.isArray(value) ? value
 class ItemStore {
   private readonly draft: Draft;
   private readonly tenantId: number;
-  /** Where rows and changes go. The draft owns both. */
+  /** The table and the change log to which the following rows and changes are added. The draft owns both. */
   private table: TableState | undefined;
   private changes: ChangeLogReader | undefined;
 
@@ -314,8 +314,9 @@ export function finishCopy(draft: Draft, tenantId: number): KernelError | undefi
 const lastPosition = (log: ChangeLog): number => (openTree(log) ?? log.full)?.lastPosition ?? log.floor;
 
 /**
- * Gives an empty log the changes of `own` above its floor. The same changes form the same chunks, so one must end
- * there.
+ * Fills the empty `log`, which has the source's trim position (`floor`), with the later changes that the copy already
+ * has in `own`. Both clusters split history into the same chunks, so a chunk of `own` must end exactly at that floor;
+ * if none does, it returns undefined.
  */
 function takeChanges(log: ChangeLog, own: ChangeLog): ChangeLog | undefined {
   let { floor, floorLink, version1Bytes, version2Bytes } = own;

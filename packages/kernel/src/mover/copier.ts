@@ -14,8 +14,8 @@ import {
 import { settle } from './settle.ts';
 
 /**
- * The copy counts as caught up once a round needs at most this many parts. The last round, during which writes are
- * fenced, is then just as short.
+ * A round copies parts until the target equals the source. The copy counts as caught up once a round needs at most this
+ * many parts, so the final round, during which the tenant's writes are paused, should be as short.
  */
 const caughtUpPartsMax = 4;
 /**
@@ -28,16 +28,22 @@ const fencedPartsMax = 16;
  * can still commit.
  */
 const fencedRoundsMax = 3;
-/** How often the journal is trimmed, unless its entries fill whole parts. */
+/**
+ * After this many parts, the mover confirms its cursor so that the source can trim its journal of changed rows. It
+ * confirms sooner if the journal has a backlog.
+ */
 const confirmEveryParts = 4;
 const buildPollMs = 250;
 
-/** The records have changed or an answer is missing, so the mover must read them again. */
+/**
+ * A step did not succeed, because a cluster's move record has changed or an answer is missing. The mover must read both
+ * clusters' records again.
+ */
 export interface Setback {
   readonly type: 'setback';
   /**
-   * The outcome of the move if this setback keeps happening. Null for a missing answer, because the driver limits that
-   * wait.
+   * The outcome to report if this setback keeps happening. Null for a missing answer, because the code that performs
+   * the mover's requests has its own timeout.
    */
   readonly lasting: MoveOutcome | null;
 }
@@ -68,7 +74,8 @@ export class Copier {
   }
 
   /**
-   * Returns null once the copy is close to the primary's state. A backup may lag, so it serves only the first round.
+   * Copies until the target is close to the source's state, and then returns null. Only the first round may read from a
+   * backup replica, which can lag; later rounds read from the primary.
    */
   *catchUp(): Moving<Setback | MoveOutcome | null> {
     for (let isFirst = true; ; isFirst = false) {
@@ -78,7 +85,10 @@ export class Copier {
     }
   }
 
-  /** Holds the tenant's writes, and tries to release it. */
+  /**
+   * Pauses the tenant's writes for up to `forMs`, copies the last changes, and tries to hand the tenant over to the
+   * target.
+   */
   *switchOver(forMs: number): Moving<Setback | MoveOutcome> {
     const { arriving, copy } = this;
     yield { type: 'progress', stage: 'switching' };
@@ -132,7 +142,8 @@ export class Copier {
       }
       if (isBuilding) yield { type: 'wait', ms: buildPollMs };
       if (digest === null) continue;
-      // Both digests are of the state that the part was read from, so no write can explain a difference.
+      // The digests must be equal. The source's is of the state from which this part was read, so a concurrent write
+      // cannot explain a difference.
       const own = answer.record?.digest;
       if (own === digest) return { type: 'current', digest, parts };
       return failed(

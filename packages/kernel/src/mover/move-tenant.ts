@@ -21,11 +21,17 @@ import { discardCopy, settle } from './settle.ts';
  * seconds.
  */
 const fenceMsDefault = 1200;
-/** Each fence delays the tenant's writes, so the mover gives up after this many. */
+/**
+ * The most attempts to switch over. Each attempt pauses (fences) the tenant's writes, so the mover does not try for
+ * ever.
+ */
 const fencesMax = 8;
 /** The wait after a failed fence doubles up to this many times the fence's length. */
 const backoffFencesMax = 8;
-/** Rejections in a row while the copy does not advance. A race with another mover ends well before. */
+/**
+ * The mover gives up after this many consecutive rejections without progress. A race with another mover causes far
+ * fewer.
+ */
 const rejectionsMax = 20;
 
 /** Moves a tenant, or continues its move. */
@@ -39,7 +45,7 @@ export function* moveTenant(plan: MovePlan): Mover {
   let cursor: string | null | undefined;
   for (;;) {
     const source = yield* recordAt('source');
-    // This attempt never begins a second move, which would undo an abort.
+    // Stop if the source no longer records this move. Do not begin a new one, because an operator may have aborted it.
     if (source?.move !== move)
       return source !== null && isOutgoing(source) ? otherMove(source) : yield* discardCopy(plan, move);
     if (source.phase === 'moved') return { type: 'moved' };
@@ -80,7 +86,8 @@ function* join(plan: MovePlan): Moving<string | MoveOutcome> {
     // have stopped before the last step.
     if (source?.phase === 'arrived' && source.cluster === target.cluster)
       yield* decide('target', source, { step: 'finish' });
-    // Each id is sent once. Otherwise a delayed `begin` could revive a cancelled move, whose copy is gone.
+    // Use a new move id for each attempt. If an id were sent twice, a delayed `begin` could revive a cancelled move,
+    // whose copy is gone.
     const move = BigInt.asUintN(128, BigInt(`0x${plan.move}`) + (BigInt(attempt) << 96n))
       .toString(16)
       .padStart(32, '0');

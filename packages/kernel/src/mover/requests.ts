@@ -53,7 +53,7 @@ export type MoveFailure =
   | 'rejected'
   /** The copy differs from the state that it was read from. */
   | 'mismatch'
-  /** Every fence ended before the copy was current. */
+  /** In every attempt to switch, the pause of the tenant's writes ended before the copy had caught up. */
   | 'busy'
   /** The source has released the tenant, and the target no longer records what became of its copy. */
   | 'undecided';

@@ -15,9 +15,9 @@ import {
 } from './requests.ts';
 
 /**
- * Ends a move that the source has released. The target either activates the copy or has discarded it, and both are
- * final. The source follows only on proof of one of them: a missing record proves nothing, because the tenant may have
- * moved on.
+ * Ends a move in which the source has stopped serving the tenant. The target either activates its copy or has discarded
+ * it, and both are final. The source finishes the move or takes the tenant back only on proof of which happened. A
+ * missing record at the target is no proof, because the tenant may have moved on to a third cluster.
  */
 export function* settle(released: MoveStatus, sourceCluster: string | null): Mover {
   const { tenantId, move, copy, digest, position, timestamp } = released;
@@ -65,7 +65,8 @@ export function* discardCopy(plan: MovePlan, move?: string): Mover {
   const { record } = answer;
   if (record?.phase !== 'arriving' || record.cluster !== plan.source.cluster || record.move !== (move ?? record.move))
     return { type: 'aborted' };
-  // Proves that the source has not released this copy, and never will.
+  // Cancel the move at the source before discarding the copy. Success proves that the source has not handed the tenant
+  // over to this copy, and never will.
   const cancelled = yield* decide('source', record, { step: 'cancel' });
   if (cancelled.type === 'rejected') return { type: 'aborted', isCopyLeft: true };
   const refusal = yield* discard(record);
@@ -82,8 +83,8 @@ function* discard(name: MoveName): Moving<MoveOutcome | null> {
 }
 
 /**
- * Leaves the tenant at the source, unless the target already serves it: then it completes the move.
- * With `isTargetLost`, the operator's word that the target will never serve replaces the target's.
+ * Aborts a move and leaves the tenant at the source. If the target already serves the tenant, it completes the move
+ * instead. With `isTargetLost` the target is not asked: the operator guarantees that it will never serve the tenant.
  */
 export function* abortMove(plan: MovePlan, { isTargetLost = false }: { readonly isTargetLost?: boolean } = {}): Mover {
   const withoutTarget = { type: 'aborted', isCopyLeft: true } as const;
@@ -94,7 +95,8 @@ export function* abortMove(plan: MovePlan, { isTargetLost = false }: { readonly 
     const { move } = source;
     const answer = yield* decide('source', source, { step: 'cancel' });
     if (answer.type === 'applied') return isTargetLost ? withoutTarget : yield* discardCopy(plan, move);
-    // A mover has released it meanwhile.
+    // The cancel was refused, probably because a running mover has just handed the tenant over. Read the record again
+    // to find out.
     source = yield* recordAt('source');
     if (source?.move !== move || source.phase === 'leaving') return rejectedBy('source', answer.error);
   }

@@ -9,16 +9,20 @@ import { readRow, recordAt } from '../rows/row-record.ts';
 import type { KeyPlace } from '../storage/pages/page-tree.ts';
 import { slabs } from '../storage/pages/record-slab.ts';
 
-// The log holds a run's changes in a short form, from which a replica builds, hashes and indexes each row. The primary
-// has done that already on its fork, so it keeps the results until the run commits.
+// The log holds the changes of a mutation's run in a compact form, from which a replica builds, hashes and indexes each
+// row. The primary already did that work when it ran the mutation on its fork. It keeps the results, called sealed
+// changes, and reuses them when the run commits.
 
-/** An entry of a run, with all that the fork has derived from it. */
+/** One logged change of a mutation, with the row and the index changes that the primary has already computed for it. */
 export class SealedChange implements KeyPlace {
   readonly kind: number;
   readonly table: string;
   readonly tableIndex: number;
   readonly key: string;
-  /** The `oldCheck` of the row that it replaces or removes, or a counter's value. */
+  /**
+   * Part of the hash of the row that this change replaces or removes (see `oldCheck`). For a counter, such as a table's
+   * last id, it is the new value.
+   */
   readonly value: number;
   /** The value in the entry of a removal or a counter. */
   loggedValue: number | null = null;
@@ -118,8 +122,9 @@ function holdsRow(entry: MutationReader, row: RowView, { head, tail }: SealedCha
 }
 
 /**
- * Whether the logged entries describe these changes. A comparison with the fork's own entries would miss damage to
- * them, and the primary would then acknowledge a run that every backup rejects.
+ * Whether the entries in the log describe exactly these sealed changes. Comparing them with the bytes that the fork
+ * encoded would not be enough: if those were corrupted in memory, both would match, and the primary would acknowledge a
+ * mutation that every backup rejects.
  */
 function describes({ memory, from, to }: MutationChanges, changes: readonly SealedChange[]): boolean {
   const entry = new MutationReader(memory, from, to);
@@ -133,11 +138,14 @@ function describes({ memory, from, to }: MutationChanges, changes: readonly Seal
   return !entry.next() && !entry.failed;
 }
 
-/** A run of this replica's fork. The log may hold another at its position, as after a view change. */
+/**
+ * A mutation that this replica ran as the primary, with its computed changes. The log may end up with a different one
+ * at the same position, for example after a view change.
+ */
 export class SealedRun {
   readonly changes: readonly SealedChange[];
   private readonly tenantId: number;
-  /** What it ran on: a `tenantDigest`, or the result of the run before it. */
+  /** Identifies the state that the mutation ran on: the tenant's digest, or the run that came directly before it. */
   private readonly basis: Lanes | SealedRun;
   private isInLog = false;
 
@@ -148,8 +156,8 @@ export class SealedRun {
   }
 
   /**
-   * Whether the logged run at its position has the same guard and entries. Both then give the same records. Call it in
-   * log order.
+   * Whether the mutation that the log holds at this position ran on the same state and has the same changes, so that
+   * the sealed rows can be used for it. Call it in log order, because it uses the previous run's result.
    */
   compareWith(tenantId: number, { digest, changes }: LoggedMutation): boolean {
     const { basis } = this;

@@ -10,13 +10,20 @@ import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { oldCheck, type SealedChange } from './sealed-run.ts';
 import { tenantDigest } from './tenant-digest.ts';
 
-/** The guard: whether the tenant is exactly as the run found it. The runs of one op come from one fork. */
+/**
+ * The guard of a logged mutation: whether the tenant is exactly as it was when the primary ran the mutation. It
+ * compares the tenant's digest. A mutation without a digest ran directly after the previous one, on the same fork, so
+ * it is current if that one ended here as it did there.
+ */
 export function isCurrent(draft: Draft, tenantId: number, { position, digest }: LoggedMutation): boolean {
   if (position !== draft.position) return false;
   return digest === null ? draft.lastRunPosition === position - 1 : isSameHash(digest, tenantDigest(draft, tenantId));
 }
 
-/** Whether a run has grown the state beyond the budget. Other tenants use that too, so the guard does not cover it. */
+/**
+ * Whether a mutation has grown the state beyond the cluster's budget. `isCurrent` cannot rule that out, because other
+ * tenants use the budget too.
+ */
 export const outgrowsBudget = (draft: Draft, bytesBefore: number): boolean =>
   draft.usedBytes > bytesBefore && draft.usedBytes > effectiveBudgetBytes(draft);
 
@@ -101,7 +108,7 @@ function storeSealedRow(draft: Draft, table: TableState, change: SealedChange): 
   return true;
 }
 
-/** Does what `storeChanges` does with the entries of the same run. */
+/** Has the same effect as `storeChanges`, but reuses the rows that the primary built when it ran the mutation. */
 export function storeSealed(draft: Draft, tenantId: number, changes: readonly SealedChange[]): boolean {
   const { usedBytes } = draft;
   const tables: (TableState | undefined)[] = [];

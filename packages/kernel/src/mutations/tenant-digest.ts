@@ -8,7 +8,7 @@ import type { TableState } from '../state/state.ts';
 const input = new PackedWriter();
 const hashes = new WeakMap<object, Digest>();
 
-/** Adds an immutable part of a schema. */
+/** Adds the hash of an immutable part of a schema to `input`. The hash is cached by the part's identity. */
 function addPart(part: object | undefined): void {
   if (part === undefined || (Array.isArray(part) && part.length === 0)) return input.u8(0);
   let hash = hashes.get(part);

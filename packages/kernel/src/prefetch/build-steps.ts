@@ -8,9 +8,15 @@ import { noSteps, type Step } from './rehearsal.ts';
 
 /** The most rows that one step reads, which bounds the work that is repeated after a cache miss. */
 const passedMax = 8;
-/** Prefetch this much more of each sorted run, because one can supply more than its share of a slice's entries. */
+/**
+ * When prefetching for an index merge, read this multiple of the entries that each sorted run is expected to supply,
+ * because a run can supply more than its share.
+ */
 const mergeMargin = 1.25;
-/** Bounds the steps for an index that is far larger than its runs. */
+/**
+ * The most existing index entries to prefetch per entry that is merged. It bounds the work if the index is far larger
+ * than the runs being merged into it.
+ */
 const earlierPerMergedMax = 8;
 
 type MapIn = (state: KernelState) => ByteMap<unknown> | undefined;
@@ -32,7 +38,10 @@ const mapStep = (mapIn: MapIn, from: string, count: number): Step => ({
 export const scanStep = (tableKey: string, from: string, rows: number): Step =>
   mapStep((state) => state.tables.get(tableKey)?.rows, from, rows);
 
-/** Assumes that a merge advances evenly through the runs and the index's earlier entries. */
+/**
+ * The steps that prefetch what an index merge reads next. They assume that the merge advances through each sorted run,
+ * and through the existing index, in proportion to its size.
+ */
 function mergeSteps(
   { key, entries }: IndexState,
   { maps, merged, unmerged }: IndexRuns,

@@ -95,7 +95,8 @@ function changeSteps(
     const entry = { kind, keyAt, value, head, tail, expiresAt, bytesAt, at, memory };
     steps.push(
       rehearsal.row(namedKey(tenantId, reader.table), (draft, table) => {
-        // Use the run's own position, because it becomes the row's version, which the entry's check covers.
+        // Use the position at which the mutation ran. It becomes the row's version, and the logged check value for the
+        // row covers that version.
         draft.position = position;
         storeInTable(draft, table, entry, key);
       }),

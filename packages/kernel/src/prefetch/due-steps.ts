@@ -21,10 +21,16 @@ import { noSteps, type Rehearsal, type Step } from './rehearsal.ts';
 
 // Finds the rows and timers that the next TimerFired will probably handle.
 
-/** Expiring rows that one step lists. A timer or a cascade can use up the turn, so those are listed one at a time. */
+/**
+ * The most expiring rows that one prefetch step lists. Timers, and rows whose deletion can cascade, are listed one at a
+ * time, because a single one can use up the tenant's share of work.
+ */
 const listedMax = 256;
 
-/** The due rows of a table from an entry of its expiries on, until the rehearsal's work reaches `workEnd`. */
+/**
+ * The steps that prefetch a table's due rows, starting at the key `from` of `table.expiries`, until the estimated work
+ * reaches `workEnd`.
+ */
 function dueRows(rehearsal: Rehearsal, state: KernelState, tableKey: string, from: string, workEnd: number): Step[] {
   const table = state.tables.get(tableKey);
   const steps: Step[] = [];

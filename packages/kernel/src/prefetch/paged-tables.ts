@@ -11,7 +11,9 @@ const hasGaps = (state: KernelState, table: TableState): boolean =>
     return rows !== undefined && (rows.groups.hasGaps || rows.frequencies.hasGaps);
   });
 
-/** Whether a write to the table can have a miss, there or through its references. */
+/**
+ * Whether a write to the table may have to read from disk, in the table itself or in tables linked to it by references.
+ */
 export function mayMiss(state: KernelState, table: TableState): boolean {
   if (table.references.some((reference) => parentOf(state, table, reference).rows.hasGaps)) return true;
   const reached = new Set([table]);

@@ -10,9 +10,9 @@ import type { StoredReference } from '../state/schema-records.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { forkBranch } from '../storage/collections/ordered-map.ts';
 
-// A row's write is rehearsed with the real code on a fork of its own, so it reads what the command will: index entries,
-// parents, groups and expiries. A miss repeats only that row. The state may change between steps, so they keep keys,
-// and look them up again.
+// A rehearsal loads the data that a write will need, by running the real code for one row on a throwaway draft. It
+// therefore reads what the command will: index entries, parents, groups and expiries. After a cache miss, only that row
+// is repeated. The state may change between steps, so steps hold keys instead of rows or tables.
 
 export type Step = PrefetchStep<KernelState>;
 
@@ -30,11 +30,11 @@ export type Reached = Set<string>;
 /** Makes the steps for the rows of one request. */
 export class Rehearsal {
   readonly version: number;
-  /** The time of the op. It advances until the op is prepared. */
+  /** Returns the op's timestamp. Until the primary has prepared the op, this is an estimate that advances with time. */
   readonly timestamp: () => number;
   /** The estimated work of the rows and searches that have been found so far. */
   work = 0;
-  /** The rows of its bulk writes. */
+  /** The number of rows found so far for the request's multi-row writes. */
   bulkRows = 0;
   /** The tables that a command of the request has searched. */
   readonly searched = new Set<string>();

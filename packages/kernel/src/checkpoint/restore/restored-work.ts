@@ -37,7 +37,10 @@ export const countWork = (state: KernelState, nowUs: number): Record<'timers' | 
   actions: countIn(state, actionsTable, nowUs),
 });
 
-/** Holds the work of every tenant. It uses no clock, because nodes that restore separately must get equal states. */
+/**
+ * Puts every tenant's timers and started actions on hold. It uses the state's timestamp instead of a clock, because
+ * nodes that restore separately must get equal states.
+ */
 export function withWorkHeld(state: KernelState): KernelState {
   const draft = new Draft(state);
   for (const tenantId of servedTenants(state)) changeTenant(draft, tenantId, { heldAt: state.timestamp });

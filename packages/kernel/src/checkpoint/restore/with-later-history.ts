@@ -11,12 +11,15 @@ import { withLaterSignOuts } from './later-sign-outs.ts';
 import { signInExpiryColumn } from './sign-in-tables.ts';
 
 /**
- * Adds to a past state what its cluster went on to issue and revoke. Equal inputs give equal states, as a restore's
- * nodes need.
+ * Adds to a state that is being restored the ids that its cluster later issued, and the tokens that it later revoked.
+ * It is deterministic, because each node restores separately and all must get equal states.
  */
 export class WithLaterHistory {
   state: KernelState;
-  /** The protocol version that `state` needs. It rises only for a record that the target's version cannot store. */
+  /**
+   * The protocol version that `state` needs. It starts as the version at the restore point, and rises only if an added
+   * record requires that.
+   */
   version: number;
   /** The revocations and sign-outs that were added. */
   revocations = 0;
@@ -72,8 +75,8 @@ export class WithLaterHistory {
     const lost = [...later.tenants.values()].filter(
       (each) => isLater(each) && draft.tenant(each.tenantId) === undefined,
     );
-    // Keep table names and ids only for tenants that still exist at the end. A deleted tenant may have been erased, and
-    // its names must not come back.
+    // Keep table names and generated ids only for tenants that still exist in the latest known state. A deleted tenant
+    // may have been erased, and its names must not come back.
     const lastIdsOf = new Map(
       lost
         .filter(({ position }) => position === later.end?.position)
@@ -97,7 +100,10 @@ export class WithLaterHistory {
     }
   }
 
-  /** Marks the rows that were deleted later as expired. Deleting them here could cascade to the application's data. */
+  /**
+   * Expires the sessions or one-time links that were deleted after the restore point: those whose keys are not in
+   * `remaining`. It does not delete them, because that could cascade to the application's data.
+   */
   private endSignIns(draft: Draft, tenantId: number, name: string, remaining: ReadonlySet<string>): void {
     const table = draft.table(tenantId, name);
     const column = table && signInExpiryColumn(draft, table);

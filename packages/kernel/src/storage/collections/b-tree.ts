@@ -25,7 +25,7 @@ export class Leaf<V> {
   keysOwner: Owner;
   readonly leaf = true;
   keys: string[];
-  /** `headOf` each key. */
+  /** For each key, its start as a number (see `headOf`), which is faster to compare. */
   heads: number[];
   values: V[];
 
@@ -61,8 +61,9 @@ export type Node<V> = Leaf<V> | Branch<V>;
 const two32 = 0x1_0000_0000;
 
 /**
- * At most `headIntsMax` ints of a composite key affect its head. Each later int adds a fraction, which is in the middle
- * of its range when the int equals `fractionScale`.
+ * A key's head is a number that sorts like the start of the key. The first int of a composite key gives its whole part,
+ * and later ints, up to `headIntsMax` in all, add a fraction. That fraction is in the middle of its range when the int
+ * equals `fractionScale`.
  */
 const headIntsMax = 4;
 const fractionScale = 4_096;
@@ -86,7 +87,7 @@ function headFrom(key: string, at: number): number {
   const head = high * two32 + (wordAt(key, at + 4) >>> 0);
   const next = at + 8;
   if (high !== 0 || next >= key.length || next === 8 * headIntsMax) return head;
-  // Text and negative ints get the lower half of the fractions.
+  // If the rest of the key is text or a negative int, map it to a fraction below 0.5.
   if (key.charCodeAt(next) < 0x80) return head + wordAt(key, next) / two32;
   // Map the non-negative rest of the key to a fraction from 0.5 to 1. Each operation is monotonic even with rounding,
   // so key order is never reversed.
@@ -119,7 +120,7 @@ export function lowerBound({ keys, heads }: Node<unknown>, head: number, key: st
   return low;
 }
 
-/** About one cache line of heads. */
+/** The most entries that `floorNear` steps through from its guess: about one CPU cache line of `heads`. */
 const guessStepsMax = 6;
 
 /** The index of the last key below a key with this head, if the heads near `guess` show it. Otherwise -1. */
@@ -255,7 +256,10 @@ export function withEntry<V>(leaf: Leaf<V>, at: number, key: string, value: V, o
   );
 }
 
-/** A loop is several times faster than `splice`, which also allocates an array of the removed items. */
+/**
+ * Inserts an entry into a leaf in place. It shifts the arrays in a loop, which is several times faster than `splice`
+ * and allocates no array of removed items.
+ */
 function insertEntry<V>({ keys, heads, values }: Leaf<V>, at: number, key: string, head: number, value: V): void {
   keys.push(key);
   heads.push(head);

@@ -26,10 +26,14 @@ import { MapCursor } from './map-cursor.ts';
 // which is rare (Baker, "Shallow Binding in Lisp 1.5", 1978).
 
 /**
- * The token of one batch, which changes the maps that it created in place. Do not reuse it once one of them is shared.
+ * An ownership token for one batch of commands. A map that was created under this token is changed in place by later
+ * writes with the same token. Stop using the token once any of those maps is visible outside the batch.
  */
 export interface Edit {
-  /** An edit does not take over the trees of another branch's maps, so those stay cheap to read (see `branchOf`). */
+  /**
+   * The line of states to which the edit belongs (see `branchOf`). Maps of another branch are copied on write instead
+   * of giving up their trees, so they stay cheap to read.
+   */
   readonly branch: number;
   /** The versions whose trees this edit took over. Its changes are recorded in their undo lists. */
   readonly before: Version[];
@@ -45,15 +49,16 @@ interface Version {
 }
 
 /**
- * The branch of a fork. Its edits change nothing that the forked state shares, so they can be abandoned at any point.
+ * The `Edit.branch` of a fork, the primary's private draft for running mutations. Such an edit changes nothing that it
+ * shares with the real state, so it can be abandoned at any point.
  */
 export const forkBranch = -1;
 
 export const newEdit = (branch = 0): Edit => ({ branch, before: [], copiesPages: false });
 
 /**
- * Ends an edit whose maps are kept. From now on only the old versions refer to the undo lists. Otherwise a table that
- * is emptied and never written again would keep its last rows alive.
+ * Ends an edit whose maps are kept. The new maps stop referring to their predecessors' undo lists, which hold the
+ * replaced values. Without that, a table that is emptied and never written again would keep its last rows in memory.
  */
 export function endEdit({ before }: Edit): void {
   // Empty the list with `pop`, because setting its length takes a slower call into V8's runtime.
@@ -72,7 +77,10 @@ interface Undo<V> {
   readonly values: (V | undefined)[];
 }
 
-/** Changes that may be recorded for undoing before a version keeps its tree, however small the map is. */
+/**
+ * A chain of undo lists ends once it has more changes than the map has entries, but not before it has this many. The
+ * version at its end keeps a tree of its own.
+ */
 const undoneMin = 1_024;
 
 /** A persistent ordered map from byte strings to values. */
@@ -144,8 +152,8 @@ export class OrderedMap<V> {
     const { values } = node;
     const guess = (share * values.length) | 0;
     if (guess >= 0 && guess < values.length) {
-      // Serial ids and random keys are evenly spread. The cache misses for the guessed value and its head then overlap,
-      // whereas those of a binary search follow one another.
+      // Try the slot that interpolation predicts, which works for evenly spread keys such as serial or random ids. The
+      // CPU cache misses for that value and its head overlap, whereas those of a binary search follow one another.
       const guessed = values[guess];
       const near = guessed === undefined ? -1 : floorNear(node, head, guess);
       if (near >= 0) return values[near] as V;
@@ -214,8 +222,9 @@ export class OrderedMap<V> {
 
   private next(edit: Edit | null): OrderedMap<V> {
     const root = this.tree();
-    // Copying a single leaf is cheaper than undoing a change. A version also keeps its tree after many changes, which
-    // ends the chain of undo lists: otherwise one retained old version would keep every later value alive.
+    // Decide whether this version keeps its tree, which the next one then copies on write. It does if the edit is of
+    // another branch, or if the tree is a single leaf, which is cheaper to copy than to undo. It also does after many
+    // changes, to end the chain of undo lists: one retained old version would otherwise keep every later value alive.
     const isKept = edit !== null && edit.branch !== this.branch;
     if (root.leaf || isKept || this.undone > Math.max(undoneMin, this.count)) {
       this.owner = null;
@@ -301,7 +310,7 @@ export class OrderedMap<V> {
         child = node.children[place] as Node<V>;
       }
       parent = node;
-      // `withValue` and `withEntry` copy a leaf while they change it.
+      // Do not copy a leaf here. `withValue` and `withEntry` copy it as they change it.
       node = child.leaf ? child : editable(child, owner);
       parent.children[place] = node;
     }

@@ -15,9 +15,9 @@ export class Block implements Memory {
 }
 
 /**
- * The size of the blocks of history and undo logs: that of a page after a split. History and pages take each other's
- * place, and the system's allocator seldom joins the gaps that they leave, so it can reuse a gap only for a block that
- * is no larger.
+ * The size of the blocks of history and undo logs, chosen to equal that of a page after a split. Memory freed by one
+ * can then be reused for the other. The system's allocator seldom merges freed regions, so a larger block would not fit
+ * into them.
  */
 export const logBlockBytes = 9_216;
 

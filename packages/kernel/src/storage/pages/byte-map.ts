@@ -21,13 +21,17 @@ interface Lineage {
 }
 
 /**
- * A lineage ends once its undo log has this multiple of the tree's bytes, and `undoBytesMin`. That bounds the memory
- * which a retained old version keeps alive, at the cost of copying each page once more.
+ * Successive versions stop sharing a tree once their undo log exceeds both this multiple of the tree's bytes and
+ * `undoBytesMin`. That bounds the memory which a retained old version keeps alive, at the cost of copying each page
+ * once more.
  */
 const undoPerTreeByte = 8;
 const undoBytesMin = 4_194_304;
 
-/** Narrow reads of an old version that scan the undo log. Together they cost less than building the whole overlay. */
+/**
+ * How many reads of a narrow key range an old version answers by scanning the undo log, before it builds its whole
+ * overlay. That many scans cost less than the overlay.
+ */
 const scansMax = 32;
 /**
  * Scans are counted in halves, because a scan for a single key costs half. A fractional counter would make V8 allocate
@@ -65,18 +69,22 @@ function undoInto({ changes }: Overlay, saved: UndoReader): void {
 export class ByteMap<V> extends RecordMap<V> {
   private readonly edit: Edit | null;
   private lineage: Lineage | null;
-  /** The later writes that the overlay lacks. Null in the newest version. */
+  /** Reads the undo records of the later writes that `overlay` does not cover yet. Null in the newest version. */
   private later: UndoReader | null = null;
   private overlay: Overlay | null = null;
-  /** Set in the versions that a fork has written. */
+  /** The writes that a fork has laid over this map, or null if no fork made this version. */
   private forked: ForkedRecords | null = null;
   private halfScans = 0;
   /** The value of `loggedWrites` up to which the overlay is current. */
   private undoneUntil = 0;
-  /** The base of an opened map, until its first use gives it a tree. */
+  /**
+   * The on-disk content of a map that was opened from a checkpoint. It is kept here until the map's first use creates
+   * its tree.
+   */
   private idleBase: StoredBase | null = null;
   /**
-   * When this version first got a successor, and when it last did. All versions made from it descend from the first.
+   * The points in the tree's write history at which a next version was first made from this one, and most recently
+   * made. Every version made from this one descends from `firstLeft`.
    */
   private firstLeft: Moment | null = null;
   private lastLeft: Moment | null = null;
@@ -121,7 +129,10 @@ export class ByteMap<V> extends RecordMap<V> {
     return this.lineage === null;
   }
 
-  /** Whether storing and adopting this version would change nothing. */
+  /**
+   * Whether this version equals its latest checkpoint and has no pages marked as changed, so that the next checkpoint
+   * can skip it.
+   */
   get isStored(): boolean {
     if (this.lineage === null) return true;
     const { tree } = this.lineage;
@@ -133,7 +144,7 @@ export class ByteMap<V> extends RecordMap<V> {
     return (this.later === null ? (this.lineage?.tree ?? this.idleBase?.root) : this.lastLeft)?.liveBytes ?? 0;
   }
 
-  /** Whether some lookup could miss. */
+  /** Whether part of the map is only on disk, so that a lookup could miss the cache. */
   get hasGaps(): boolean {
     return this.lineage === null ? this.idleBase !== null : this.lineage.tree.gapCount > 0;
   }
@@ -159,8 +170,9 @@ export class ByteMap<V> extends RecordMap<V> {
   }
 
   /**
-   * The moments at which a tree had this version's records. The last is in the history of `newestTree`, and not before
-   * its base.
+   * Prepares to store this version in a checkpoint. Returns the points in the write history at which a tree held
+   * exactly this version's records. The last one belongs to `newestTree`, and is no older than that tree's previous
+   * checkpoint.
    */
   beginStore(): readonly Moment[] {
     assert(this.forked === null, 'a fork is never stored');
@@ -204,15 +216,16 @@ export class ByteMap<V> extends RecordMap<V> {
       if (compareKey(later.data, later.at, low, 0) < 0 || compareKey(later.data, later.at, high, 0) > 0) continue;
       overlay ??= new Overlay(this.newestTree);
       undoInto(overlay, later);
-      // A range with many later writes is as costly as the whole overlay, so do not build it again.
+      // If this range has many later writes, scanning it costs as much as building the whole overlay. Use up the
+      // remaining scans, so that the next read builds the overlay and keeps it.
       if (overlay.changes.size > scansMax) this.halfScans = halfScansMax;
     }
     return overlay ?? this.newestTree;
   }
 
   /**
-   * Undoes up to `recordsMax` later writes for this old version. A new overlay is assigned last, so it is safe to
-   * terminate a handler in here.
+   * Undoes up to `recordsMax` later writes for this old version, and returns true once it knows that none remain. A
+   * function's handler can be terminated at any point in here, so a new overlay is assigned only at the end.
    */
   catchUp(recordsMax: number): boolean {
     if (this.later === null || this.undoneUntil === this.loggedWrites) return true;
@@ -228,9 +241,9 @@ export class ByteMap<V> extends RecordMap<V> {
   }
 
   /**
-   * The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. A
-   * caller that knows whether the key `isNew` spares a fork the search. The replaced row's `difference` in history can
-   * spare the undo log its copy.
+   * The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. Pass
+   * `isNew` if it is known whether the key is new, which saves a fork a lookup. Pass `difference` if history has stored
+   * the replaced row, so that the undo log can refer to it instead of copying it.
    */
   put(key: string, source: DataView, from: number, edit: Edit, isNew?: boolean, difference?: RecordAt): ByteMap<V> {
     const map = this.writable(edit);
@@ -273,7 +286,7 @@ export class ByteMap<V> extends RecordMap<V> {
   delete(key: string, edit: Edit): ByteMap<V> {
     const map = this.writable(edit);
     if (map.forked !== null) {
-      // Loads the page for the commit, as `put` does.
+      // Look the key up only to load its page, so that applying the committed delete need not wait for the disk.
       if (map.hasGaps) map.forked.overlay.find(key);
       map.forked.delete(key);
       map.size -= 1;
@@ -288,12 +301,15 @@ export class ByteMap<V> extends RecordMap<V> {
     return map;
   }
 
-  /** Whether a fork's current op may have written it. */
+  /** Whether this map may hold writes that a fork has made in its current op. */
   get hasForkedWrites(): boolean {
     return this.forked?.overlay.isCarried === false;
   }
 
-  /** Moves those writes onto a map with the records that the op began with. This map is unusable afterwards. */
+  /**
+   * Returns `base` with the fork's writes of the current op laid over it. `base` must have the records that the op
+   * began with. This map is unusable afterwards.
+   */
   carriedOnto(base: ByteMap<V>): ByteMap<V> {
     if (!this.hasForkedWrites) return base;
     const map = new ByteMap(base.read, base.lineage ?? base.wake(), null);
@@ -363,7 +379,7 @@ export class ByteMap<V> extends RecordMap<V> {
     return map;
   }
 
-  /** Starts a lineage in which this old version is the newest. */
+  /** Gives this old version a tree of its own, by copying the shared tree and undoing the later writes in the copy. */
   private detach(): void {
     this.catchUp(Number.POSITIVE_INFINITY);
     const tree = new PageTree(this.newestTree);

@@ -16,7 +16,7 @@ export type EntryMap = ByteMap<string>;
 
 /** The value is the length of the part before the row key, and a checksum. */
 const lengthBytes = 2;
-/** Holds the longest entry: two keys of `keyBytesMax`. */
+/** A reused buffer for building an entry. It fits the longest one, which has two keys of `keyBytesMax`. */
 const entry = new DataView(new ArrayBuffer(4_096));
 
 export function readRowKey({ data }: Memory, at: number): string {

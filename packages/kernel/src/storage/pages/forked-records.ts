@@ -14,7 +14,9 @@ interface Write {
   replaced: Write | undefined;
 }
 
-/** The edit of all `sorted` maps, each of which has a single version. */
+/**
+ * The edit token for every `ForkedSource.sorted`. One token is enough, because those maps are always changed in place.
+ */
 const sorting = /* @__PURE__ */ newEdit();
 
 /** A source with a fork's writes. Most are only ever read by key, so they are sorted when a scan needs them. */
@@ -22,8 +24,8 @@ class ForkedSource implements RecordSource {
   foundAt = 0;
   source: RecordSource;
   /**
-   * Whether these are the writes of an earlier op. Later ones go on top, so that these can be dropped when it is
-   * applied.
+   * Whether these writes belong to an earlier op, which has not been applied yet. The next op's writes go into a new
+   * layer on top, so that this layer can be dropped once its op is applied.
    */
   isCarried = false;
   /** Oldest first. */

@@ -1,4 +1,4 @@
-/** Several times the rows that a usual op writes in one table. */
+/** The hash table has 2^slotBits slots: several times the rows that a usual op writes in one table. */
 const slotBits = 8;
 
 /** Reads only two bytes of every eight: the low bytes of each integer, or a sample of a text. */

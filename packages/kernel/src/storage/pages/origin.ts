@@ -7,7 +7,10 @@ export interface Moment {
   readonly origin: Origin;
   /** The writes until then, including those to the trees that this one was copied from. */
   readonly writes: number;
-  /** Every later write has at least this generation. */
+  /**
+   * A lower bound on the generation of every later write. Generations number groups of writes, to tell which pages have
+   * changed since a checkpoint.
+   */
   readonly generation: number;
   readonly liveBytes: number;
 }
@@ -29,8 +32,8 @@ export interface StoredBase extends Pick<Moment, 'writes' | 'generation'> {
 }
 
 /**
- * Holds a tree's base. It is apart from the tree so that a new base can reach the tree's copies without keeping them
- * alive.
+ * Holds a tree's base, which is its latest version on disk. This is a separate object so that a new base can be passed
+ * on to the tree's copies without keeping those copies alive.
  */
 export class Origin {
   base: StoredBase | null;
@@ -42,7 +45,10 @@ export class Origin {
   }
 }
 
-/** Makes `root`, the content at `moment`, the base of the tree and of every copy made since. A newer base stays. */
+/**
+ * Records that `root` holds on disk the tree's content as of `moment`. It becomes the base of that tree and of every
+ * copy made since, except where the base is already newer.
+ */
 export function adoptBase(moment: Moment, root: MapRoot | null, cache: PageLoader): void {
   const { writes } = moment;
   const pending: Pick<Moment, 'origin' | 'generation'>[] = [moment];

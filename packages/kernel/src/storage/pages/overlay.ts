@@ -2,7 +2,7 @@ import type { Memory, RecordCursor, RecordSource } from '@kimberlite/language/pa
 import { compareKey, compareRecords, isAbsentAt, writeAbsent } from '@kimberlite/language/packed';
 import { PageTree } from './page-tree.ts';
 
-/** Holds the record of the longest key. */
+/** A reused buffer for the record that marks a key as absent. It fits the longest key. */
 const absent = new DataView(new ArrayBuffer(4_096));
 
 /** Makes a key absent in an overlay with these changes. */

@@ -4,8 +4,10 @@ import { type StoredBase, type Moment, Origin } from './origin.ts';
 import { Page } from './page.ts';
 
 /**
- * A generation ends after this many bytes of writes, or an eighth of those since the tree was last stored. A checkpoint
- * that is taken within a generation cannot clear its marks, and a page can tell only 256 generations apart.
+ * Each written record is marked with the current generation, so that a checkpoint can tell what has changed. A
+ * generation ends after `generationBytesMin` of writes, or `generationShare` of the bytes written since the tree was
+ * last stored if that is more. Generations should be short, because a checkpoint taken within one cannot clear its
+ * marks. They must also be few, because a page can tell only 256 apart.
  */
 const generationBytesMin = 4_096;
 const generationShare = 1 / 8;
@@ -13,11 +15,15 @@ const generationShare = 1 / 8;
 /** A directory is searched far more often than it is copied, and a few wide nodes stay in the processor's cache. */
 const directoryNodeMax = 256;
 
-/** Differs from every key, because it is no byte. Comparing strings with null would take V8's general routine. */
+/**
+ * Stands for no key. It equals no real key, because its character is not a byte. Null would be slower, because V8 would
+ * then use its generic comparison instead of the one for strings.
+ */
 export const noKey = '\u0100';
 
 /**
- * The pages and gaps that divide a tree's keys among them, with the bookkeeping that the cache and checkpoints need.
+ * Divides a tree's keys into ranges. Each is a page, whose records are in memory, or a gap, whose records are on disk.
+ * It also does the bookkeeping that the cache and checkpoints need.
  */
 export abstract class PageDirectory {
   size = 0;
@@ -26,13 +32,22 @@ export abstract class PageDirectory {
   readonly origin: Origin;
   /** Owns the pages that no copy shares. */
   edit: Edit = newEdit();
-  /** By least key. The boundaries depend on past writes and on the cache, so nothing replicated may use them. */
+  /**
+   * The pages and gaps, by the lowest key of their range. The boundaries depend on past writes and on the cache, so
+   * nothing replicated may use them.
+   */
   pages: OrderedMap<Page>;
-  /** The memory of pages, and that of gaps with patches. */
+  /**
+   * The bytes of memory in loaded pages, and in the changes (patches) that are kept for evicted ranges until the next
+   * checkpoint.
+   */
   pageBytes = 0;
   patchBytes = 0;
   gapCount = 0;
-  /** Set while only old versions use the tree. The cache then ignores the bytes that it had, which a copy may share. */
+  /**
+   * Set while only old versions of the map use this tree. The cache then does not count `retired.pageBytes`, the tree's
+   * size at that moment, because a newer copy may share those pages.
+   */
   retired: { readonly pageBytes: number; readonly retainPass: number } | null = null;
   writes = 0;
   /** The generation with which the next write is marked. */
@@ -85,7 +100,7 @@ export abstract class PageDirectory {
     this.report();
   }
 
-  /** The least generation whose writes the base may lack. */
+  /** The oldest generation whose writes may be missing from the tree's latest checkpoint. */
   get since(): number {
     return this.origin.base?.generation ?? 1;
   }
@@ -107,8 +122,9 @@ export abstract class PageDirectory {
   }
 
   /**
-   * Replaces adjacent pages with others over the same range. A function's run can be terminated in any call or loop, so
-   * in a read the change is made to a copy of the directory, which is assigned last.
+   * Replaces adjacent pages with others over the same range. A read may be part of a function's handler, which can be
+   * terminated at any point. So with `isInRead`, the change is made to a copy of the directory, which is installed only
+   * at the end.
    */
   replace(old: readonly Page[], fresh: readonly Page[], isInRead = false): void {
     assert(old[0]?.low === fresh[0]?.low, 'new pages begin where those that they replace began');
@@ -159,7 +175,10 @@ export abstract class PageDirectory {
     this.earlierBytes = 0;
   }
 
-  /** Leaves the tree's pages to the garbage collector, until it is next written. */
+  /**
+   * Stops counting the tree's pages in the cache until it is next written. They are freed by the garbage collector once
+   * no old version needs them.
+   */
   retire(): void {
     this.endGeneration();
     this.retired = { pageBytes: this.pageBytes, retainPass: this.origin.base?.cache.retainPass ?? 0 };

@@ -1,7 +1,7 @@
 import { isAbsentAt, isHashedAt, valueAt, valueEnd } from '@kimberlite/language/packed';
 
-// Derived records are outside the state hash, and a start does not rebuild them. Their value therefore ends with a
-// checksum of the record, so that no checkpoint stores one that was damaged in memory.
+// Derived records, such as index entries, are not covered by the state hash, and are loaded rather than rebuilt at
+// startup. Each therefore ends with a checksum, so that a checkpoint can refuse a record that was corrupted in memory.
 
 export const checksumBytes = 2;
 

@@ -18,10 +18,13 @@ export abstract class RecordMap<V> implements SortedMap<V> {
     this.size = size;
   }
 
-  /** With both bounds, the result need only be right for the keys from `low` to `high`. */
+  /** The map's records. If both bounds are given, the result need only be correct for the keys from `low` to `high`. */
   abstract records(low?: string, high?: string): RecordSource;
 
-  /** For an old version: the later writes that it has yet to undo, and the bytes that it holds for the others. */
+  /**
+   * For an old version: how many later writes it has yet to undo, and the memory that it holds for those already
+   * undone.
+   */
   abstract readonly backlog: { readonly writes: number; readonly overlayBytes: number };
 
   /** Does part of the work that the next read of an old version needs. Returns true if none is left. */

@@ -6,10 +6,10 @@ const noBlock = /* @__PURE__ */ new Block(0);
 
 /** Holds the records that forks write. It appends them to one block after another, and never changes them. */
 export class RecordSlab {
-  /** Has the latest record. */
+  /** The block that is being filled, which holds the latest record. */
   block = noBlock;
   private used = 0;
-  /** Null if the garbage collector frees its blocks. */
+  /** The blocks that `release` returns to the pool. Null if this slab leaves its blocks to the garbage collector. */
   private readonly taken: Block[] | null;
 
   constructor(isReleased: boolean) {

@@ -20,7 +20,7 @@ const equal = { prefixBytes: 0, suffixBytes: 0 };
 
 /**
  * Returns the bytes that a difference saves, or 0 if the old row is to be stored whole. It compares four bytes at a
- * time. What is known to be `shared` is not compared again, and the result is the same.
+ * time. `shared` gives bytes that the caller knows to be equal, which are skipped; it does not affect the result.
  */
 export function compareRows(before: RowView, after: RowView, shared?: SharedCells): number {
   const bytesMax = (Math.min(before.to - before.from, after.to - after.from) - versionBytes) & ~3;

@@ -17,17 +17,23 @@ import { restoreRow } from './row-difference.ts';
 // What each write replaced in a tree, oldest first. The log holds only its newest span and spans link forwards, so a
 // buffer is freed once no old version needs it.
 //
-// History has just stored an updated row, in bytes that never change. For a wide row, the log therefore saves only a
-// reference: a record with the row's key and hash, whose value is the offset of its difference in a block of history.
-// The changed bytes alone would not do, because undoing a write must not have to load the rest of the row from an
-// evicted page.
+// When a row is updated, the tenant's history has just stored the old row, in bytes that never change. For a large row,
+// this log therefore saves only a reference: a record with the row's key and hash, whose value is the offset of its
+// difference in a block of history. The changed bytes alone would not do, because undoing a write must not have to load
+// the rest of the row from an evicted page.
 
 const bufferBytesMin = 1_024;
-/** The newest buffer and block are not counted against the budget, so each stays below this share of the tree. */
+/**
+ * The log's newest buffer, and the block of history that it refers to, are each kept to about this fraction of the
+ * tree's size, because no budget counts them.
+ */
 const keptShare = 1 / 32;
 /** The shortest record that is referenced instead of copied. A shorter one is as cheap to copy. */
 const referencedBytesMin = 256;
-/** The value of a reference. That of a row is longer, because it starts with the version. */
+/**
+ * The length of the value of a record that refers to history. It tells such a record from a copied row, whose value
+ * starts with an 8-byte version.
+ */
 const referenceBytes = 4;
 
 /** Consecutive records in one buffer. */
@@ -52,7 +58,10 @@ const newSpan = (data: DataView, from: number, history: DataView | null): Span =
 
 const noBuffer: DataView = /* @__PURE__ */ new DataView(new ArrayBuffer(0));
 
-/** A record or a reference. Only its key can be read in place. */
+/**
+ * An entry of the undo log: a copy of the replaced record, or a reference to it in `history`. Only its key can be read
+ * directly; `wholeRecord` gives the rest.
+ */
 export interface SavedRecord extends RecordAt {
   readonly history: DataView | null;
 }
@@ -158,8 +167,9 @@ export class UndoLog {
   }
 
   /**
-   * Counts a wide row, and returns whether to save a reference. That keeps the whole block alive, so the log refers to
-   * a block only if its own rows filled half of the previous one.
+   * Whether to save a large row as a reference into this block of history, instead of a copy. A reference keeps the
+   * whole block in memory, so references are used only if this log's rows filled half of the previous block. Each call
+   * adds the row to that count.
    */
   private refersTo(tree: PageTree, history: DataView, rowBytes: number): boolean {
     if (history !== this.lastHistory) {

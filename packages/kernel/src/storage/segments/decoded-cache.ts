@@ -41,7 +41,10 @@ export class DecodedCache {
     this.newer.set(name, entry);
   }
 
-  /** Drops values that are too large for the limit. Until then the latest one stays, so that its reader can finish. */
+  /**
+   * Drops values until the cache is within its limit. `use` keeps even an oversized value until this is called, so that
+   * its reader can finish.
+   */
   trim(): void {
     while (this.bytes > this.limitBytes) this.age();
   }

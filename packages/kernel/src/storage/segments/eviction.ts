@@ -13,7 +13,10 @@ import { reduceToGap } from './gaps.ts';
 // A function's run can be terminated in any call or loop, so fields that must agree are assigned with none between
 // them.
 
-/** The part of the cache that the queue keeps when other pages compete for it. */
+/**
+ * The fraction of the cache for newly loaded pages. Pages are evicted from their queue only while it is larger than
+ * this.
+ */
 const queueShare = 1 / 8;
 /**
  * A page counts as used again only if more than this many pages were loaded in between. An earlier use is part of the
@@ -21,7 +24,8 @@ const queueShare = 1 / 8;
  */
 const relatedLoadsMax = 4;
 /**
- * The hand moves at least once in this many steps. Otherwise unused pages could keep a repeated scan from ever fitting.
+ * At least one in this many eviction steps advances the clock hand instead of taking from the queue of new pages.
+ * Otherwise old unused pages could stay for ever, and keep a repeated scan from fitting in the cache.
  */
 const stepsPerHandMove = 32;
 const unused = -1;
@@ -51,7 +55,10 @@ export class Eviction {
   private newest: Queued | null = null;
   private queuedBytes = 0;
   private steps = 0;
-  /** The trees that the hand has yet to pass in this revolution, the current one last, and its key in that one. */
+  /**
+   * The position of the clock hand. `ahead` lists the trees that it has yet to pass in this revolution, with the
+   * current tree last. `hand` is its key within that tree.
+   */
   private ahead: Account[] = [];
   private hand = '';
 

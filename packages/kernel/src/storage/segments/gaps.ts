@@ -5,14 +5,18 @@ import type { Page } from '../pages/page.ts';
 import { deletionAround, Patches } from './patches.ts';
 import type { LeafRange, TreeReader } from './tree-reader.ts';
 
-// Turns gaps into pages and back. None of this changes the records that a tree has, except `patchedGap`.
+// Loads and evicts pages. An evicted range is a gap, which holds only patches: the changes since the last checkpoint.
+// Only `patchedGap` changes which records a tree has.
 
 /** Gaps are joined up to this many bytes of patches, because a miss copies the patches on both sides of its page. */
 const joinedBytesMax = 2_048;
 
 const noBytes = /* @__PURE__ */ new Block(0);
 
-/** The page for a range in a gap, or for a deletion around that range. It is not yet in the tree. */
+/**
+ * Builds the page for the part of a gap that `leaf` covers, from the stored leaf and the gap's changes. If one deletion
+ * covers that whole part, the page spans the deleted range and nothing is read. The page is not yet put into the tree.
+ */
 export function readPage(tree: PageDirectory, gap: Page, leaf: LeafRange, reader: TreeReader): Page {
   const deletion = deletionAround(gap, leaf);
   const range = deletion ?? leaf;
@@ -30,7 +34,10 @@ export function insertPage(tree: PageDirectory, gap: Page, page: Page): void {
   tree.replace([gap], [...rest(gap.low, page.low), page, ...rest(page.high, gap.high)], true);
 }
 
-/** Reduces a page or gap to the patches that the base lacks, joined with the gaps beside it. */
+/**
+ * Replaces a page or gap by a gap that holds only the changes since the last checkpoint, and merges that with
+ * neighbouring gaps if they are small.
+ */
 export function reduceToGap(tree: PageDirectory, page: Page, isInRead: boolean): Page {
   let patches = new Patches(tree.since).addAll(page);
   let { liveBytes } = patches;

@@ -41,7 +41,7 @@ export function* storeLinked({ value, branches, leaves }: LinkedValue, hasher: H
   return next[0] as Checksum;
 }
 
-/** A malformed segment counts as lost. */
+/** Reads a value that `storeLinked` wrote. A malformed segment throws `SegmentUnavailable`, as a missing one does. */
 export function readLinked(first: Checksum, read: (name: Checksum) => Uint8Array): LinkedValue {
   let branches: Checksum[] = [];
   let leaves: Checksum[] = [];

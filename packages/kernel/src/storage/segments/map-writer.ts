@@ -21,9 +21,9 @@ const pageWork = 32;
 const stepRecordsMax = 1_024;
 
 /**
- * Encodes one version of a map. It walks the base, reuses each subtree that has no change and still begins at a
- * boundary, and cuts the records of the other leaves again. Newer versions may be written and pages evicted during any
- * pause, but the base must stay the same.
+ * Encodes one version of a map as segments. It walks the map's previous checkpoint (its base), and reuses each
+ * unchanged subtree that still begins at a node boundary. All other records are divided into new leaves. During any
+ * pause, newer versions may be written and pages evicted, but the base must stay the same.
  */
 export class MapWriter {
   isIntact = true;
@@ -32,8 +32,8 @@ export class MapWriter {
   private readonly check: CheckRecord | undefined;
   private readonly builder: TreeBuilder;
   /**
-   * The first key that may differ from the base, from where the last search began. Undefined: none. Null: no search
-   * yet.
+   * The cached result of the last search for the next key that may have changed since the previous checkpoint.
+   * Undefined if there is no such key, and null before the first search.
    */
   private change: string | undefined | null = null;
   /**
@@ -45,8 +45,8 @@ export class MapWriter {
   private seenMisses: number;
   private work = 0;
   /**
-   * Newer records that may be passed over without a pause: as many as the last pause wrote, so appends cannot outrun
-   * the writer.
+   * How many more records that are newer than this version can be skipped without pausing. It is set to the number
+   * written during the last pause, so that appends cannot outrun the writer.
    */
   private skipsLeft = 0;
 
@@ -71,14 +71,17 @@ export class MapWriter {
     return { name, height, size: map.size, liveBytes: map.liveBytes };
   }
 
-  /** The last node of each level also covers all greater keys. */
+  /**
+   * Adds the key range of a branch of the previous checkpoint. With `isLast`, the branch is the last of its level, and
+   * its range extends to all greater keys.
+   */
   private *addBranch(name: Checksum, height: number, from: string, isLast: boolean): SegmentSteps<void> {
     const branch = this.cache.reader.branch(name, height);
     let low = from;
     for (let index = 0; index < branch.offsets.length; index++) {
       const child = childAt(branch, index);
       const high = isLast && index === branch.offsets.length - 1 ? undefined : child.bound;
-      // The last branch may have a single child, and then must not become the root.
+      // Never reuse the last branch of a level. It may have a single child, and such a branch must not become the root.
       const isReusable = this.builder.isAtBoundary(height - 1) && (height === 1 || high !== undefined);
       if (isReusable && (yield* this.isUnchanged(low, high))) this.builder.addChild(child, height - 1);
       else if (height > 1) yield* this.addBranch(child.name, height - 1, low, high === undefined);
@@ -124,7 +127,10 @@ export class MapWriter {
     }
   }
 
-  /** Adds no page to the cache, and marks none as used. */
+  /**
+   * The page that holds this key. If it is on disk, a private copy is read, so that a checkpoint neither adds pages to
+   * the cache nor marks any as used.
+   */
   private pageAt(key: string, leaf: LeafRange | null): Page {
     const [tree, { copy }] = [this.map.newestTree, this];
     if (copy?.tree === tree && isBelow(key, copy.page.high)) return copy.page;
@@ -165,13 +171,17 @@ export class MapWriter {
 
   private add(data: DataView, at: number, isFromMemory: boolean): boolean {
     if (!isFromMemory || this.check?.(data, at) !== false) return this.builder.addRecord(data, at);
-    // A damaged length makes the record unsafe to copy. The caller gives up at the next pause.
+    // Do not copy a damaged record, because its length may be wrong. Force a pause instead, at which the caller sees
+    // `isIntact` and gives up.
     this.isIntact = false;
     this.work = sliceWork;
     return false;
   }
 
-  /** Yields the finished segments, except one that the base has. Without any, yields null after a slice or a miss. */
+  /**
+   * Yields the finished segments, except `stored`, which the previous checkpoint has. If there are none, it yields null
+   * when the slice's work is used up or the disk was read.
+   */
   private *pause(stored: Checksum | null): SegmentSteps<void> {
     const segments = this.builder.output.splice(0).filter(({ name }) => name !== stored);
     if (segments.length > 0) yield* segments;

@@ -12,7 +12,10 @@ export const segmentReads = { count: 0 };
 
 /** The part of the cache that branches may take. */
 const branchShare = 1 / 4;
-/** The parts that history may take. Its nodes are apart from its blocks, so that a long read does not evict them. */
+/**
+ * The fractions of the cache for history's blocks of changes, and for the tree nodes that lead to them. They are
+ * separate so that reading many blocks does not evict the nodes.
+ */
 const changeBlockShare = 3 / 32;
 const changeNodeShare = 1 / 32;
 /** The most cache for history. It is read once, soon after it is written, so more would mostly hold trimmed changes. */
@@ -30,7 +33,7 @@ const evictionWork = 32;
 /**
  * The excess over the cache's limit from which eviction is paced. The first checkpoint puts a whole state into the
  * cache, and evicting all of it in one event-loop iteration would stall the node. So each miss or trim then does only
- * `pacedWork`, and a trim as much again for each change of a page's memory.
+ * `pacedWork`, and a trim another `pacedWork` for each time that the pages' memory has changed since the last trim.
  */
 const pacedAboveBytes = 2 * excessBytesMax;
 const pacedWork = 4 * evictionWork;

@@ -15,11 +15,12 @@ import { Block } from '../pages/block.ts';
 import { isBelow, type KeyRange, lesser, type MarkedRecord, Page, slotBytes } from '../pages/page.ts';
 import { countBelow, type Entries } from './tree-format.ts';
 
-// A gap's records are patches to the base, and do not overlap. An ordinary record replaces that of its key. An absent
-// record is a deletion: it removes all keys from its own up to its value, or to the end if the value is empty. Adjacent
-// deletions are joined, so the consumed part of a queue is one patch.
+// A gap is an evicted key range. Its records are patches: non-overlapping changes to what the last checkpoint has
+// stored there. An ordinary record replaces the stored record with its key. A record marked absent deletes all keys
+// from its own up to the key in its value, or to the end if the value is empty. Adjacent deletions are merged, so the
+// consumed rows of a queue take a single patch.
 
-/** Deletions are written to one block after another, from which gaps copy them. */
+/** The size of the scratch blocks in which deletion records are built before a gap copies them. */
 const slabBytes = 16_384;
 let slab = { block: /* @__PURE__ */ new Block(0), used: 0 };
 
@@ -69,7 +70,10 @@ export function firstChange(page: Page, from: string, since: number): string | u
 const liveBytesOf = (records: readonly MarkedRecord[]): number =>
   records.reduce((sum, { data, at }) => sum + recordBytes(data, at) + slotBytes, 0);
 
-/** Collects ascending patches of generation `since` or later. It refers to their sources until it has made its gap. */
+/**
+ * Collects patches of generation `since` or later, in key order. It does not copy them, so their pages must stay
+ * unchanged until `toGap` or `toPage` has been called.
+ */
 export class Patches {
   private readonly since: number;
   private readonly records: MarkedRecord[] = [];

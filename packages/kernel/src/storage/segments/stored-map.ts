@@ -14,7 +14,10 @@ export interface StoredMap {
   readonly root: MapRoot | null;
   /** False if a record failed the check. There is then no root. */
   readonly isIntact: boolean;
-  /** Lets the stored version and all later ones read from the segments, which the source must have by now. */
+  /**
+   * Lets the stored version of the map, and all later ones, load their pages from the new segments. Call it only once
+   * those segments can be read.
+   */
   adopt(): void;
 }
 
@@ -27,12 +30,13 @@ export const openMap = <V>(root: MapRoot | null, read: ReadRecord<V>, cache: Pag
   root === null ? ByteMap.empty(read) : ByteMap.over(read, { root, cache, writes: 0, generation: 1 });
 
 /**
- * Yields the segments of a version that its base in this cache lacks, and perhaps some that it has. `check` sees each
- * record that is taken from memory.
+ * Stores a version of a map. It yields every segment that the map's previous checkpoint lacks, and perhaps some that it
+ * has. `check` is called on each record that comes from memory rather than from disk.
  */
 export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: CheckRecord): SegmentSteps<StoredMap> {
   if (map.isIdle && map.base?.cache === cache) return { root: map.base.root, isIntact: true, adopt: () => {} };
-  // Another checkpoint may be adopted during a pause. That discards marks which the writer needs, so it starts again.
+  // Start again if the map adopts another checkpoint during a pause. Adopting clears the marks on changed records,
+  // which the writer relies on.
   for (;;) {
     const moments = map.beginStore();
     const { base } = map;
@@ -56,7 +60,7 @@ export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: Check
   }
 }
 
-/** Drops the patches that the base has, and yields the work of each step. */
+/** Frees the changes that gaps hold in memory and that the latest checkpoint now has. Yields the work of each step. */
 function* sweep(tree: PageDirectory): Generator<number, void, undefined> {
   // Pages that are appended meanwhile are left out, so that the sweep ends.
   const last = tree.changedPages.descend().key;
@@ -71,8 +75,8 @@ function* sweep(tree: PageDirectory): Generator<number, void, undefined> {
 }
 
 /**
- * Frees memory after a checkpoint has been adopted, given all maps of the current state: the patches that are stored
- * now, and the pages of every other map. Those maps stay readable.
+ * Frees memory after a checkpoint has been adopted. `maps` must be all maps of the current state. They drop the changes
+ * that are now on disk. The cache releases the trees of all other maps, which stay readable.
  */
 export function* retainMaps(maps: Iterable<ByteMap<unknown>>, cache: PageCache): Generator<undefined, void, undefined> {
   const others = new Set(cache.trees());

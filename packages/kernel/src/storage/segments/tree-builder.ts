@@ -13,7 +13,7 @@ import {
   writeKey,
 } from './tree-format.ts';
 
-/** Holds the longest key that a record can have. */
+/** A reused buffer for a child's upper bound. It fits the longest key that a record can have. */
 const boundKey = /* @__PURE__ */ new Block(keyOffset + 16_384);
 
 /** Cuts ascending records, and finished subtrees between them, into the segments of a tree. */
@@ -94,7 +94,7 @@ export class TreeBuilder {
     return assert(false, 'a tree has a record') as never;
   }
 
-  /** Call it once the output has been consumed. */
+  /** Returns the leaf buffer to the pool. Call it once all segments in `output` have been consumed. */
   release(): void {
     releaseBlock(this.leaf);
   }

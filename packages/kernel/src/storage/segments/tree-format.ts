@@ -31,20 +31,23 @@ const nameBytes = 16;
 
 const nodeWeightMin = 6_144;
 export const nodeWeightMax = 16_384;
-/** Limits a node to 256 entries. */
+/** The least that an entry counts towards its node's size (its weight). This limits a node to 256 entries. */
 const entryWeightMin = 64;
-/** Past the minimum, a node ends about once in this much weight. */
+/** Once a node has reached `nodeWeightMin`, it ends on average after this much further weight. */
 const cutWeight = 4_096;
 
 export const recordWeight = (sizeBytes: number): number => Math.max(entryWeightMin, sizeBytes + 8);
 /**
- * What a child counts towards the size of its node. That is below `nodeWeightMin`, so each level has fewer nodes than
- * the one below.
+ * What a child counts towards the size of its parent. It is always below `nodeWeightMin`, so one child cannot fill a
+ * branch, and each level has fewer nodes than the one below.
  */
 export const childWeight = ({ bound }: Child): number =>
   Math.min(cutWeight, Math.max(entryWeightMin, nameBytes + keyOffset + bound.length));
 
-/** FNV-1a with a final mix. The height is mixed in so that the levels end independently. */
+/**
+ * Hashes a key to decide node boundaries: FNV-1a with a final mix. The height is mixed in so that each level of the
+ * tree gets independent boundaries.
+ */
 function hashKey(data: DataView, at: number, height: number): number {
   let hash = 0x811c9dc5 ^ (height << 8);
   const end = at + keyOffset + keyLengthAt(data, at);
@@ -58,8 +61,8 @@ function hashKey(data: DataView, at: number, height: number): number {
 export function endsNode(nodeWeight: number, weight: number, data: DataView, at: number, height: number): boolean {
   if (nodeWeight < nodeWeightMin) return false;
   if (nodeWeight >= nodeWeightMax || weight >= nodeWeightMin) return true;
-  // The chance is at most a half. If it were certain, one insert among entries of equal size would move all later
-  // boundaries.
+  // End the node with a probability that grows with the entry's weight, but is at most a half. If it could be certain,
+  // entries of equal size would be cut at fixed counts, and one insert would move all later boundaries.
   return (hashKey(data, at, height) & (cutWeight - 1)) < Math.min(weight, cutWeight / 2);
 }
 
@@ -107,7 +110,7 @@ function ifAscending(data: DataView, offsets: readonly number[]): Entries | null
   return offsets.length === 0 || offsets.length > nodeWeightMax / entryWeightMin ? null : { data, offsets };
 }
 
-/** Refers to `bytes`. Null if they are malformed. */
+/** Parses a leaf segment, or returns null if it is malformed. The result refers to `bytes` without copying them. */
 export function parseLeaf(bytes: Uint8Array): Entries | null {
   const [data, { length }] = [viewOf(bytes), bytes];
   if (length < countsBytes || data.getInt32(0) !== 0) return null;
@@ -121,7 +124,7 @@ export function parseLeaf(bytes: Uint8Array): Entries | null {
   return at === length ? ifAscending(data, offsets) : null;
 }
 
-/** Copies `bytes`. Null if they are malformed. */
+/** Parses a branch segment, or returns null if it is malformed. The result has its own copy of `bytes`. */
 export function parseBranch(bytes: Uint8Array, height: number): Entries | null {
   const [data, { length }] = [viewOf(new Uint8Array(bytes)), bytes];
   if (length < countsBytes || data.getUint16(height === 1 ? 0 : 2) !== 0) return null;

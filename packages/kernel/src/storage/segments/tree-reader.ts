@@ -47,7 +47,7 @@ export class TreeReader {
     return wellFormed(parseLeaf(this.source.read(name)), name);
   }
 
-  /** Adds nothing to the cache. */
+  /** Returns a branch from the cache, or reads it without adding it to the cache. */
   branch(name: Checksum, height: number): Entries {
     return this.cached(name) ?? wellFormed(parseBranch(this.source.read(name), height), name);
   }
