@@ -44,9 +44,9 @@ export function commandHash(command: ClientCommand): Digest {
 const version3Mark = new Digest(1);
 
 /**
- * The form in which a command's hash is remembered from protocol version 3. Earlier releases stored the first command
- * of a list under the list's own idempotency key. The mark lets a ClaimKey tell such an old entry from a single command
- * that has used the key.
+ * The form in which a command's hash is remembered from protocol version 3. A ClaimKey looks for the unmarked hash of
+ * its list's first command, which shows that an earlier release ran that list under the same idempotency key. The mark
+ * keeps a single command from being mistaken for such a list.
  */
 export function markedHash(hash: Digest): Digest {
   const marked = hash.copy();

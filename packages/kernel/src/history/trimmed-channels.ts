@@ -23,8 +23,8 @@ export interface TrimmedChannels {
  */
 const channelsMax = 1_024;
 /**
- * The most chunks whose changes one trim reads to find their channels, which takes a few milliseconds. Any further such
- * chunk counts as a loss for every channel.
+ * The most chunks whose changes one trim reads to find their channels, which takes a few milliseconds. A further chunk
+ * counts as a loss, up to its last position, for each of its tables, or for every channel if it has messages.
  */
 export const examinedChunksMax = 64;
 

@@ -63,7 +63,7 @@ const callEnded = defineRejection('callEnded', (tenantId: number, code: Ended, t
   return { code, message: 'the function rejected the call', retryable: false, tenantId, json: text };
 });
 
-/** The most fields that an input error lists, and the most UTF-16 units in each field's path, code and message. */
+/** The most fields that an input error lists, and the most UTF-16 units in each field's path and message. */
 export const inputFieldsMax = { count: 100, textLength: 300 } as const;
 /**
  * The most characters of an input error's JSON that are parsed, to bound the time. It is several times the length of an
