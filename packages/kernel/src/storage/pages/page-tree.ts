@@ -18,8 +18,9 @@ import { isBelow, Page, pageBytesMax, pageLoads, sharedLength, slotBytes } from 
 const pageRecordsMax = 256;
 
 /**
- * What a checkpoint writes for a change far from the previous one, beyond the size of its page: the leaves until their
- * boundaries are the former ones again, and a share of the branches.
+ * The bytes, beyond the changed page, that a checkpoint is estimated to write for an isolated change. They cover the
+ * following leaves, which are rewritten until a leaf boundary matches an old one again, and a share of the branches
+ * above.
  */
 const scatteredWriteBytes = 24_576;
 
@@ -64,8 +65,8 @@ export class PageTree extends PageDirectory implements RecordSource {
    */
   private staysInPage = false;
   /**
-   * The tags of the page that the newest version last wrote, and the bytes of the tree that it has not counted in
-   * `rewritten`.
+   * `writtenLow` and `writtenHigh` identify the page that was written last, by hashes of its bounds. `uncountedBytes`
+   * is how much this version can still add to `rewritten`, so that it adds at most the tree's size.
    */
   private writtenLow = noTag;
   private writtenHigh = noTag;
@@ -78,7 +79,7 @@ export class PageTree extends PageDirectory implements RecordSource {
     return this.lastPage.block;
   }
 
-  /** Fills in the place if the last search was for its key. */
+  /** Saves the page and slot of the last search in `place`, if that search was for `place.key`. */
   notePlace(place: KeyPlace): void {
     if (place.key !== this.lastKey) return;
     place.page = this.lastPage;
@@ -86,8 +87,8 @@ export class PageTree extends PageDirectory implements RecordSource {
   }
 
   /**
-   * Spares the next search for the key, unless its page has left the tree. The place may be of any age, and of any
-   * tree.
+   * Restores a position that `notePlace` saved, so that the next lookup of its key needs no search. An outdated
+   * position, or one from another tree, is safe to pass: it is ignored or corrected.
    */
   returnTo({ key, page, slot }: KeyPlace): void {
     if (page === null || page.isReplaced || page.owner !== this.edit) return;
@@ -133,7 +134,7 @@ export class PageTree extends PageDirectory implements RecordSource {
     this.uncountedBytes = this.liveBytes;
   }
 
-  /** Adds the leaves around a key that is about to be written to `rewritten`. */
+  /** Adds to `rewritten` the estimated bytes that the next checkpoint must rewrite because of a write to this key. */
   countRewrite(key: string): void {
     this.search(key);
     const { lastPage: page, writtenLow: low, writtenHigh: high } = this;
@@ -227,7 +228,8 @@ export class PageTree extends PageDirectory implements RecordSource {
     const last = this.lastPage;
     const page =
       this.staysInPage && !last.isGap && last.low <= key && isBelow(key, last.high) ? last : this.pageAt(key);
-    // A function's run can be terminated in any call, so the result is assigned after the last one.
+    // Set the `last…` fields only after the final function call. A handler can be terminated in any call, and they must
+    // not be left half updated.
     this.lastIndex = page.search(key);
     this.staysInPage = page === last;
     this.lastPage = page;
@@ -273,8 +275,8 @@ export class PageTree extends PageDirectory implements RecordSource {
     }
     const at = page.offset(middle);
     const shared = sharedLength(keyAt(data, page.offset(middle - 1)), keyAt(data, at));
-    // Split a gap at the whole key, not a prefix of it, because the previous patch may be a deletion that reaches up to
-    // it.
+    // A page is split at the shortest prefix that separates its halves, but a gap at the whole key. The gap's previous
+    // patch may delete a range that reaches up to that key, and a prefix would cut through it.
     const separator = isGap ? keyAt(data, at) : byteStringAt(data, at + keyOffset, at + keyOffset + shared + 1);
     const halves = [
       page.part(this.edit, { low, high: separator }, 0, middle, leftBytes),
@@ -327,7 +329,10 @@ export class PageCursor implements RecordCursor {
     return index >= 0 && index < this.page.count ? this.page.offset(index) : -1;
   }
 
-  /** Finds the next page by key, because any miss may change the directory. */
+  /**
+   * Moves to a slot, or into the neighbouring page if the slot is out of range. That page is looked up by key, because
+   * loading any page may change the directory.
+   */
   private moveTo(slot: number): void {
     let { page } = this;
     let index = slot;

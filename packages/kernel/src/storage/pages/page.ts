@@ -27,7 +27,10 @@ const risenBytesMax = 16 * pageBytesMax;
 export const slotBytes = 8;
 /** The bytes from slot 0 to the end of the block. */
 const endBytes = slotBytes + writeSlackBytes;
-/** Allows 4 MiB. A page holds at most three large records: one of the base, one patch, and one that splits it. */
+/**
+ * The bits of a slot that hold the record's offset, enough for 4 MiB. A page holds at most three large records at once:
+ * one loaded from disk, one changed since, and the one whose insert splits the page.
+ */
 const offsetMask = 0x3fffff;
 /** The record was written. */
 const writtenFlag = 0x400000;
@@ -37,7 +40,7 @@ const generationShift = 24;
 
 /** The heap that a page takes with its block, its least key and its entries in the directory and the cache. */
 const pageObjectBytes = 768;
-/** The block of all gaps without patches. */
+/** The empty block that is shared by all gaps (evicted ranges) that hold no changes. */
 const noBlock = /* @__PURE__ */ new Block(endBytes);
 
 /** The pages that all caches have loaded. It is the clock for `usedAt`. */
@@ -59,7 +62,10 @@ export function sharedLength(a: string, b: string): number {
   return length;
 }
 
-/** A record with the generations of its two marks, or 0. */
+/**
+ * A record with the generation in which it was `written`, and the one in which keys right after it were deleted
+ * (`cleared`). Each is 0 if there is no such mark.
+ */
 export interface MarkedRecord {
   readonly data: DataView;
   readonly at: number;
@@ -68,7 +74,7 @@ export interface MarkedRecord {
 }
 
 const cacheLineBytes = 64;
-/** Keeps the compiler from removing the reads of a prefetch. */
+/** Prefetching stores the bytes that it reads here, so that the compiler cannot remove those reads as unused. */
 const prefetched = { bits: 0 };
 
 /** Free bytes given to a resized page, so that it is not resized again by the next write. */
@@ -100,18 +106,20 @@ function tagOf(bound: string | undefined): number {
 export class Page implements KeyRange {
   /** The tree with this token may change the page in place. Other trees copy it first. */
   readonly owner: Edit;
-  /** A gap has only patches to the base's records in its range (see segments/patches.ts), and never changes. */
+  /**
+   * Whether this is a gap: a key range whose records are on disk. A gap holds only the changes made since the last
+   * checkpoint (see segments/patches.ts), and is never modified.
+   */
   readonly isGap: boolean;
   usedAt = pageLoads.count;
-  /** Set before a tree takes it out of its directory. */
+  /** Whether a tree has removed this page from its directory. It is set just before the removal. */
   isReplaced = false;
   /** The generation with which writes are marked. No existing mark has a higher one. */
   generation: number;
   readonly low: string;
   readonly high: string | undefined;
   /**
-   * Equal bounds have equal tags. Estimates compare these, because reading the strings would miss the processor's
-   * cache.
+   * Hashes of `low` and `high`. Estimates compare these instead of the strings, which would miss the processor's cache.
    */
   readonly lowTag: number;
   readonly highTag: number;
@@ -132,7 +140,10 @@ export class Page implements KeyRange {
    */
   private holeAt: number;
   private holeBytes: number;
-  /** Hints for `guess`: the first head, and the distance to the last. The distance is 0 while guessing fails. */
+  /**
+   * The four-byte prefix (head) of the first key, and its distance to that of the last key. `guess` interpolates a slot
+   * from them. A distance of 0 turns guessing off.
+   */
   private firstHead = 0;
   private headSpan = 0;
   /** Where the last binary search ended. Any value is safe. */
@@ -141,8 +152,8 @@ export class Page implements KeyRange {
   private startCleared: number;
   private forgottenBefore: number;
   /**
-   * The slot after the latest insert, and the bytes of the inserts that have each followed the one before, up to
-   * `risenBytesMax`.
+   * These detect inserts in ascending key order. `risingSlot` is the slot after the latest insert. `risenBytes` sums
+   * the consecutive inserts that went into that slot, up to `risenBytesMax`.
    */
   private risingSlot: number;
   private risenBytes: number;
@@ -189,7 +200,10 @@ export class Page implements KeyRange {
     return keyAt(this.data, this.offset(index));
   }
 
-  /** Whether the slot has this key's head. A search that follows a hint does not read it. */
+  /**
+   * Whether the four key bytes stored in the slot match this key. A successful search does not prove that, because it
+   * skips them if it guesses the slot.
+   */
   hasHead(index: number, key: string): boolean {
     return this.data.getInt32(this.firstSlot - index * slotBytes, true) === headOfKey(key, this.skip);
   }
@@ -211,7 +225,10 @@ export class Page implements KeyRange {
     return index < 0 ? this.startCleared : this.markedIn(index, clearedFlag);
   }
 
-  /** Removes the marks of earlier generations, which would look recent again after 256 more. */
+  /**
+   * Clears the change marks of all generations before this one. A mark stores only 8 bits of its generation, so an old
+   * one would look recent again 256 generations later.
+   */
   forgetBefore(generation: number): void {
     if (this.forgottenBefore === generation) return;
     this.forgottenBefore = generation;
@@ -259,7 +276,7 @@ export class Page implements KeyRange {
     return index;
   }
 
-  /** Reads the objects that lead to the page's bytes. */
+  /** Touches the page's buffer and its views, to bring them into the processor's cache. */
   prefetchBlock(): void {
     prefetched.bits = this.data.getUint8(this.firstSlot) | (this.block.bytes[this.firstSlot] as number);
   }
@@ -285,7 +302,8 @@ export class Page implements KeyRange {
   }
 
   /**
-   * The slot that the head has if keys are evenly spaced, as serial ids are, or -1. It spares reading the other slots.
+   * Guesses the slot of a key from its head (its four-byte prefix), assuming evenly spaced keys such as serial ids.
+   * Returns -1 if there is no guess. A right guess saves the binary search.
    */
   private guess(head: number): number {
     if (this.headSpan === 0) return -1;
@@ -360,9 +378,9 @@ export class Page implements KeyRange {
   }
 
   /**
-   * The bytes to provide for, in a page that needs this many now. Rising keys fill a page at one place until it splits,
-   * which would copy it to a larger block five times. The extra space is a sixteenth of what such keys have added, so a
-   * short series wastes little.
+   * The capacity to allocate for a page that needs `neededBytes` now. Inserts in ascending order fill one page until it
+   * splits, which would copy it to a larger block five times. So the page gets extra space: a sixteenth of what such
+   * inserts have added, which wastes little if they soon stop.
    */
   private expectedBytes(neededBytes: number): number {
     return Math.max(neededBytes, Math.min(neededBytes + (this.risenBytes >> 4), pageBytesMax));
