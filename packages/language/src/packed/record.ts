@@ -28,12 +28,12 @@ export function valueEnd(data: DataView, at: number): number {
 export const recordBytes = (data: DataView, at: number): number =>
   valueEnd(data, at) - at + (isHashedAt(data, at) ? hashBytes : 0);
 
-/** Bytes that become text in one call: its arguments are on the stack. */
+/** The most bytes that are passed to one call of `String.fromCharCode`, because its arguments must fit on the stack. */
 const textChunkBytes = 4_096;
 
 /**
- * Argument lists for short strings, by length. One call gives a flat string, which compares much faster than a joined
- * one.
+ * Reused argument lists for `String.fromCharCode`, indexed by length. Building a short string in one call makes it
+ * flat, and a flat string compares much faster than a concatenated one.
  */
 const unitLists = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
 
@@ -55,8 +55,8 @@ export function byteStringAt(data: DataView, from: number, to: number): string {
 }
 
 /**
- * The lengths of keys and index entries of two to four numbers. A call with fixed arguments is much faster than one
- * with a list.
+ * Like `byteStringAt` for 16, 24 or 32 bytes, the lengths of keys and index entries of two to four numbers. Calling
+ * `String.fromCharCode` with fixed arguments is much faster than with a list.
  */
 // biome-ignore format: one line for each word
 function wordsAt(data: DataView, at: number, length: number): string {
@@ -180,7 +180,8 @@ export function copyRange(target: DataView, at: number, source: DataView, from: 
     for (let i = 0; i < length; i++) target.setUint8(at + i, source.getUint8(from + i));
     return;
   }
-  // Works from both ends, whose last steps may overlap. A float keeps its eight bytes exactly, unless it is NaN.
+  // Copy eight bytes at a time as floats, from both ends towards the middle, where the last steps may overlap. A NaN
+  // may not keep its exact bits, so it is copied as two integers instead.
   for (let front = 0, back = length - 8; front < back + 8; front += 8, back -= 8) {
     const first = source.getFloat64(from + front, true);
     const last = source.getFloat64(from + back, true);
