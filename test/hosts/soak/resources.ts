@@ -18,8 +18,11 @@ const processSlack = {
   archiverRssMiB: 0,
   archiverDescriptors: 2,
 };
-/** These are judged on every host. The log and the packs grow and shrink by whole files, so they get half of one. */
-const diskSlack = { logMiB: 32, packsMiB: 8, archiverDiskMiB: 1, otherDiskMiB: 1 };
+/**
+ * These are judged on every host. The log and the packs grow and shrink by whole files, so their slack is half of one.
+ * An archiver's is a whole log file, which it keeps in its spool once it has taken over from another host.
+ */
+const diskSlack = { logMiB: 32, packsMiB: 8, archiverDiskMiB: 64, otherDiskMiB: 1 };
 
 type Sample = Readonly<Record<string, number>>;
 
