@@ -27,8 +27,14 @@ const keptCode = '--no-flush-bytecode';
  */
 const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
   11: [fewerCollections, keptCode, youngRequests, '--always-sparkplug'],
-  12: [fewerCollections, keptCode],
-  13: [fewerCollections, keptCode, '--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=500'],
+  12: [fewerCollections, keptCode, youngRequests],
+  13: [
+    fewerCollections,
+    keptCode,
+    youngRequests,
+    '--invocation-count-for-maglev=50',
+    '--invocation-count-for-turbofan=500',
+  ],
 };
 
 export const v8Options = (v8Version: string): readonly string[] =>
