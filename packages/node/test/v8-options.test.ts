@@ -9,6 +9,6 @@ it('uses only options that this V8 knows, and none on a version that was not che
   expect(v8Options('110.1')).toEqual([]);
 });
 
-test.each(['11.3', '12.4', '13.6'])('V8 %s keeps the records of requests in the young generation', (version) => {
+it.each(['11.3', '12.4', '13.6'])('V8 %s keeps the records of requests in the young generation', (version) => {
   expect(v8Options(version)).toContain('--no-allocation-site-pretenuring');
 });
