@@ -42,8 +42,8 @@ const prefetchedWorkMin = fewRowsMax * bulkWork.row;
 const fewWordsBytesMax = 1_024;
 
 /**
- * How many rows `where` can match, by counting keys in the primary key or an index. Returns `wide` if every range has
- * too many keys to count, and `scan` if nothing narrows the search.
+ * An upper bound on the rows that `where` matches, found by counting keys in the primary key or an index. Returns
+ * `wide` if every range has too many keys to count, and `scan` if nothing narrows the search.
  */
 function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
   const predicate = compileWhere(table, where);

@@ -124,8 +124,9 @@ export function spend(draft: Draft, work: number, returnedBytes = 0): void {
 export const isCommandSpent = (draft: Draft): boolean => spentNow(draft).commandWork > bulkWorkMax;
 
 /**
- * The rejection if too much work has been done to start a multi-row command or a costly precondition. A `small` one may
- * start until the op's earlier commands have used twice `bulkWorkMax`, so large ones cannot crowd it out.
+ * The rejection if too much work has been done to start a costly step, such as a multi-row command, a cascade, or a
+ * condition that decodes whole values. A `small` step may start until the op's earlier commands have used twice
+ * `bulkWorkMax`, so large ones cannot crowd it out.
  */
 export function workProblem(draft: Draft, size: 'small' | 'large' = 'large'): KernelError | undefined {
   const { opWork, commandWork, opSurcharge, commandSurcharge } = spentNow(draft);

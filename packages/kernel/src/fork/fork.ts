@@ -74,7 +74,7 @@ export class Fork {
   /** @internal */
   readonly sealedRuns = new Map<number, SealedRun>();
   /**
-   * The records that it has written within `checkingRows`.
+   * Holds the records that this fork writes during `checkingRows`.
    * @internal
    */
   readonly slab = new RecordSlab(true);
@@ -221,8 +221,8 @@ export class Fork {
   }
 
   /**
-   * Advances the position past commands that the fork need not apply, because no function in this op can see their
-   * effects.
+   * Advances the position past commands that the fork does not apply, such as those of unrelated tenants, the steps of
+   * a move, and calls that are not run.
    */
   skip(commands: number): void {
     this.draft.position += commands;

@@ -55,7 +55,8 @@ export class TableCalls {
   }
 
   /**
-   * What the calls of one method without options share. The table's name must be valid.
+   * Returns the command template and argument packers for one kind of write, which all its calls without options share.
+   * The table's name must be valid.
    * @internal
    */
   method(type: RowWrite['type'], generatedKey: readonly string[] | undefined): RowMethod {

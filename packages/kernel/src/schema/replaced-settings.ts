@@ -10,7 +10,7 @@ import type { TableState } from '../state/state.ts';
 
 /**
  * The id that is added to a table's `replaced` list when the column at `place` is dropped. A dropped column without
- * this id was dropped before protocol version 4.
+ * this id is treated as dropped before protocol version 4, although the id may also have been trimmed from a full list.
  */
 const placeId = (place: number): number => digestOf(['place', place]);
 

@@ -230,7 +230,7 @@ export interface KernelState {
   readonly budgetBytes: number;
   /**
    * The positions that restores have skipped. Null unless the state descends from a restore under protocol version 2 or
-   * later, or a tenant has moved here.
+   * later, or a tenant has been moved or imported here.
    */
   readonly restored: Restored | null;
   /**

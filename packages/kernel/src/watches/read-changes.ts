@@ -286,8 +286,9 @@ function cellNow(earlier: Layout, now: Layout, row: StoredRow, place: number): C
 /**
  * Builds a filter's test for rows that were stored with the columns `earlier`, in a table that now has the columns
  * `now`. If the filter compiles against `earlier`, it keeps that meaning, even if other columns have since taken its
- * names. If it does not, rows are converted to `now` and tested that way. Both tests are tried if a column that the
- * filter reads has changed its type. Returns null if the filter compiles against neither.
+ * names. If it does not, it is compiled against `now`, and cells are converted where needed. Both tests are tried if
+ * they read the same columns and one of those has changed its type. Returns null if the filter compiles against
+ * neither.
  */
 function changeMatcher<L extends Layout>(
   earlier: L,

@@ -38,8 +38,8 @@ export const countWork = (state: KernelState, nowUs: number): Record<'timers' | 
 });
 
 /**
- * Puts every tenant's timers and started actions on hold. It uses the state's timestamp instead of a clock, because
- * nodes that restore separately must get equal states.
+ * Puts on hold the timers and started actions of every tenant that this cluster serves. It uses the state's timestamp
+ * instead of a clock, because nodes that restore separately must get equal states.
  */
 export function withWorkHeld(state: KernelState): KernelState {
   const draft = new Draft(state);

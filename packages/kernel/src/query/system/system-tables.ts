@@ -328,8 +328,8 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
 
 /**
  * The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. The columns about
- * failures appear only if the tenant has a failed timer or the query names them, so that other results look as in
- * earlier releases.
+ * failures appear only if the tenant has a failed or retrying timer, or if the query names them, so that other results
+ * look as in earlier releases.
  */
 export function visibleTimers(
   state: Catalogue & { readonly timersVersion?: number },
