@@ -437,7 +437,7 @@ export interface Precondition<F = Row> {
  * row (`table` and `key`), a query's result (`query`) or, if neither is given, the result of the preceding write.
  */
 export interface Read<F = Row> {
-  /** The number of the transaction's commands that came before it. @default 0 */
+  /** The number of the transaction's commands that came before this read. @default 0 */
   readonly after?: number;
   readonly table?: string;
   readonly key?: F;
@@ -495,8 +495,8 @@ export interface Transaction<F = Row> extends Idempotent {
   /** Rejects the transaction once its reads and commands have passed. `result` then has the details. */
   readonly failure?: CallFailureKind;
   /**
-   * Identifies the function call. When the idempotency key is used again, this is compared instead of the whole
-   * command, because a second run of the same call may write something else.
+   * Identifies the function call; the SDK's `transact` sends a constant. When the idempotency key is used again, this
+   * is compared instead of the whole command, because a second run of the same call may write something else.
    */
   readonly fingerprint?: string;
   /**
@@ -580,11 +580,12 @@ export interface SignOut extends Idempotent {
   readonly subject?: string;
   /** In place of `subject`: revokes every token with one of these `sid` claims. */
   readonly sessions?: readonly string[];
-  /** Microseconds since 1970. @default the op's timestamp */
+  /** The time of the sign-out, in microseconds since 1970. @default the op's timestamp */
   readonly at?: number;
   /**
-   * The longest life of these tokens. A week after it, the revocation is removed. @default 30 days for sessions, else
-   * unlimited
+   * The longest that the revoked tokens could stay valid, in milliseconds. The revocation is kept for this long plus a
+   * week.
+   * @default 30 days for sessions, else unlimited
    */
   readonly ttlMs?: number;
 }

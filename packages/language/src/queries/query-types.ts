@@ -132,7 +132,10 @@ export interface RelatedQuery {
 /** Maps the names of relations to the rows that are wanted of them. `true` stands for `{}`. */
 export type With = Readonly<Record<string, true | RelatedQuery>>;
 
-/** One level of a `with` as it was run. @internal */
+/**
+ * Records one relation that a query's `with` has followed, and the values that it looked up.
+ * @internal
+ */
 export interface FollowedRelation {
   /** The level as a query of its table. */
   readonly query: Query;

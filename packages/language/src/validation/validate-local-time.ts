@@ -24,8 +24,8 @@ function areChanges(list: unknown): list is readonly number[] {
 }
 
 /**
- * Validates the time zone of a query. It must be given as offsets: the rules of a named zone differ between Node
- * versions, so replicas could disagree.
+ * Validates the time zone of an expression or a `groupBy` period. It must be given as offsets: the rules of a named
+ * zone differ between Node versions, so replicas could disagree.
  */
 export function checkLocalTime(value: Unknowns, path: string): Result<LocalTime, KernelError> {
   const { utcOffsetMinutes = 0, timeZone, offsetChanges = [] } = value;
