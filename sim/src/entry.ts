@@ -145,8 +145,8 @@ export function executeRun(seed: number, options: CampaignOptions, hasher?: Hash
   const ofMoves =
     seed % movesEvery === movesEvery / 2 ? executeFaults(seed, { moves: true, ...options }, hasher).failure : null;
   if (ofMoves !== null) return { ...report, failure: { moves: true, ...ofMoves } };
-  // The extra scenarios below report any failure as `performance`, a kind that is not replayed or shrunk. The seed's
-  // ordinary run has passed, so replaying it would show nothing.
+  // The extra scenarios below report any failure as `performance`, a kind that the campaign does not shrink. Shrinking
+  // starts from the seed's ordinary run, which has passed.
   const ofSync = seed % slowSyncEvery === slowSyncEvery - 1 ? runSeed(seed, slowSyncRun, hasher).failure : null;
   if (ofSync !== null)
     return { ...report, failure: { kind: 'performance', message: `slow sync: ${ofSync.kind}: ${ofSync.message}` } };

@@ -6,7 +6,10 @@ import type { RunPlan } from './plan.ts';
  * Selects the seeds that run with small disks. They are few, because such a run costs as much as several ordinary ones.
  */
 export const smallDiskSeeds = { every: 40, remainder: 33 } as const;
-/** The disk sizes to draw from. The larger disk fills mostly with rows, and the smaller one mostly with the log. */
+/**
+ * The disk sizes to draw from. On the larger disk, the rows take much more space than the node keeps free. On the
+ * smaller one, the log does.
+ */
 const disksBytes = [16 * 2 ** 20, 32 * 2 ** 20];
 
 /**

@@ -118,8 +118,9 @@ export class LiveClient {
   }
 
   /**
-   * Whether the live queries are known to have reached `position`. If not, and no write is waiting for them, it starts
-   * such a wait, so that a later call can return true.
+   * Whether a write at `position` or later has waited for the live queries, and they included it before the timeout. If
+   * not, and no write is waiting, it starts such a wait, so that a later call can return true. It also returns true
+   * while an older node cannot serve one of the queries.
    */
   confirms(position: number): boolean {
     if (this.included >= position || this.slots.some((followed) => followed?.isUnsupported)) return true;

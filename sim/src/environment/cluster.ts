@@ -95,7 +95,7 @@ export interface ClusterSetup {
   readonly upgrades?: boolean;
   readonly options: RunOptions;
   readonly hasher?: Hasher;
-  /** Called for each boot. @default the table kernel */
+  /** Creates a replica's state machine each time that it boots. @default the table kernel */
   readonly createStateMachine?: ((reads: () => SegmentReads) => SimulatedStateMachine) | undefined;
   /** Whether the nodes have a port for the workload's actions. */
   readonly runsActions?: boolean;

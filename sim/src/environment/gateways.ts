@@ -50,8 +50,8 @@ export class Gateways {
   }
 
   /**
-   * Returns the machine's tracker of forwarded calls. Undefined if the machine is down or closed, or if the protocol
-   * version in force cannot forward calls, in which case a real node uses SDK clients.
+   * Returns the machine's tracker of forwarded calls. Undefined if the machine is down or its gateway is closed. Also
+   * undefined while the protocol version in force cannot forward calls, when a real node uses SDK clients instead.
    */
   flightsOf(machine: Machine): Flights | undefined {
     const { host } = machine;

@@ -83,7 +83,7 @@ export class Machine {
     this.outlets = options.outlets;
   }
 
-  /** @deprecated Use `storage`. Scenarios can reach this through `Stage.cluster`. */
+  /** @deprecated Use `storage`. This name stays because users' scenarios can reach it through `Stage.cluster`. */
   get platter(): SimDisk {
     return this.storage;
   }

@@ -5,8 +5,8 @@ import type { StateMachine } from '@kimberlite/vsr';
 export interface ListState {
   readonly applied: readonly string[];
   /**
-   * The state's hash. It includes each request's op and timestamp, so it differs for equal lists that were applied at
-   * different ops or times.
+   * Each request's op, timestamp and body as text, which stands in for the state's hash. It differs for equal lists
+   * that were applied at different ops or times.
    */
   readonly digest: string;
 }

@@ -87,7 +87,10 @@ interface Traits {
 }
 
 const peers: Traits = { nodesMin: 2 };
-/** The traits of a fault that destroys a replica's data, and so needs a group that tolerates one failure. */
+/**
+ * The traits of a fault that may leave a replica's data lost, corrupted or unreadable, and so needs a group that
+ * tolerates one failure.
+ */
 const weak: Traits = { nodesMin: 3, needsWeak: true };
 const ambientPeers: Traits = { ambient: true, nodesMin: 2 };
 

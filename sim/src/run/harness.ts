@@ -31,7 +31,9 @@ import { Archiver, withArchiver } from './archiver.ts';
 /** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
 const busyScrubSeconds = 2;
 /**
- * The most clients with live queries. Two are enough for one client's calls to be run early, together with the other's.
+ * The most clients with live queries on the related tables. When a replica enters the sandbox to run a query function,
+ * it also runs queued ones ahead of their turn, to share the cost of entering (see `queryStarter`). Two clients are
+ * enough for such a group to mix the queries of different clients.
  */
 const liveClientsMax = 2;
 
