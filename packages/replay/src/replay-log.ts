@@ -99,7 +99,7 @@ export interface ReplayLogOptions<State> {
    * the retained log.
    */
   readonly until?: Until;
-  /** A faster platform decoder. @default decodeUtf8 */
+  /** Decodes UTF-8 text. The platform's own decoder is faster than the default. @default decodeUtf8 */
   readonly decodeText?: DecodeText;
   /** A custom machine to replay with. @default the table kernel */
   readonly stateMachine?: StateMachine<State>;
@@ -111,8 +111,8 @@ export interface ReplayLogOptions<State> {
   /** Begins at the newest readable checkpoint, as a restarting replica does. */
   readonly fromNewest?: boolean;
   /**
-   * Where the replay reads and writes the segments of its state. It must also serve the segments of `reader`. @default
-   * keeps the replay's own segments in memory
+   * Where the replay reads and writes the segments of its state. It must also serve the segments of `reader`.
+   * @default keeps the replay's own segments in memory
    */
   readonly storage?: ReplayStorage;
   readonly onProgress?: (op: number) => void;

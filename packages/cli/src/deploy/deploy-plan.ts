@@ -118,7 +118,7 @@ export class DeployPlan {
   /**
    * Warns of calls that may fail during the deploy, and makes the changes that precede the switch to the new release.
    * Returns a function that makes the remaining changes.
-   * @param confirm Rejects if the phase that is about to start must not, as when another deploy has taken over.
+   * @param confirm Called before each phase. It rejects to stop the deploy, as when another deploy has taken over.
    */
   async start(report: (text: string) => void, confirm: () => Promise<void>): Promise<() => Promise<void>> {
     const { obstacle } = this;

@@ -81,8 +81,8 @@ function parseCluster(text: string): DevCluster | null {
 }
 
 /**
- * Writes cluster.json atomically and durably. If a power cut reverted `formatted` to false after a node has run, the
- * next start would delete acknowledged writes.
+ * Writes cluster.json atomically. It must be durable before any node runs: if a power cut reverted `formatted` to
+ * false, the next start would delete acknowledged writes.
  */
 export function writeCluster(directory: string, cluster: DevCluster): void {
   mkdirSync(directory, { recursive: true });

@@ -40,7 +40,7 @@ export interface DevOptions extends DevModules {
   readonly directory: string;
   readonly basePort: number;
   readonly fresh: boolean;
-  /** @default as on the previous start */
+  /** Whether the cluster uses TLS and tokens. @default as on the previous start */
   readonly secure?: boolean | undefined;
   readonly restart: boolean;
   readonly verbose: boolean;

@@ -25,7 +25,11 @@ export interface LoadOptions {
   /** The module's working directory. File paths in errors are relative to it. */
   readonly directory: string;
   readonly signal?: AbortSignal | undefined;
-  /** How long the module's code may compute, or wait for anything but the cluster. @default 30000 */
+  /**
+   * How long the workload's code may compute or wait before the drill reports that it hangs. Waiting for a call to the
+   * cluster does not count.
+   * @default 30000
+   */
   readonly hangMs?: number;
 }
 

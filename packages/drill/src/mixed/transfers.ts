@@ -130,8 +130,8 @@ export class Transfers {
   }
 
   /**
-   * Checks the total balance in two ways: with a local read, which need not involve the primary, and with an aggregate
-   * query.
+   * Checks the total balance by three paths that bypass the primary or the rows: a local read, an aggregate query and
+   * the `bank` projection.
    */
   private async addUp(): Promise<void> {
     const accounts = this.tenant.table('accounts');

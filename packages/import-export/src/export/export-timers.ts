@@ -39,8 +39,8 @@ export interface ExportedTimers {
   readonly position: number;
   readonly timers: SpooledTimers;
   /**
-   * The tenants that have timers in the export. Their quotas are written after the timers, because the timers may
-   * exceed those quotas.
+   * The tenants that have timers or started actions in the export. Their quotas are written after those, which may
+   * exceed the quotas.
    */
   readonly withTimers: ReadonlySet<number>;
   readonly notes: readonly string[];

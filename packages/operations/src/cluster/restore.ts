@@ -31,7 +31,10 @@ export interface ClusterRestoreOptions extends Pick<UpOptions, 'env' | 'messages
   readonly directory: string;
   /** Replaces the hosts that cluster.yaml lists. */
   readonly hosts?: readonly string[] | undefined;
-  /** The archive's location. @default that of the cluster that ran at the target */
+  /**
+   * The location of the archive to restore.
+   * @default the archive that covers the requested time or position, or the newest one if neither is given
+   */
   readonly from?: string | undefined;
   readonly until?: Until;
   /** Stops what is left of the old cluster, and renames its data directories. */

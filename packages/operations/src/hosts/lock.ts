@@ -13,7 +13,7 @@ export interface LockOptions {
   readonly purpose: string;
   /** The hosts of which a majority must stay locked. Leave out those that are only joining. @default all */
   readonly members?: readonly Host[];
-  /** How long a host keeps the lock of a silent holder. @default 45_000 */
+  /** How long a host keeps the lock after the last heartbeat of the command that holds it. @default 45_000 */
   readonly leaseMs?: number;
 }
 

@@ -33,7 +33,7 @@ const settings = [
 ];
 
 export interface SshOptions {
-  /** The environment of `ssh`, whose PATH finds it. @default process.env */
+  /** The environment in which `ssh` runs. Its PATH is also used to find `ssh`. @default process.env */
   readonly env?: NodeJS.ProcessEnv;
 }
 

@@ -34,7 +34,8 @@ export interface KeyChange {
 }
 
 /**
- * A sentence for each subject that uses an unexpired token of the old key now, or has not used the new key since.
+ * Describes the subjects that still depend on an unexpired token of the old signing key. A subject does if it is using
+ * such a token now, or has used one more recently than a token of the new key.
  * @param replaced A subject whose token the rotation itself replaced, so that its earlier uses do not count.
  */
 export function oldTokensInUse(
