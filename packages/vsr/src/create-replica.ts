@@ -83,7 +83,7 @@ export interface ReplicaOptions<S> {
    */
   readonly versions?: VersionRange;
   /**
-   * Receives coverage marks.
+   * Called with a name when the replica takes a notable code path, so that tests can check which paths they reach.
    * @default a function that does nothing
    */
   readonly mark?: (name: ReplicaMark) => void;

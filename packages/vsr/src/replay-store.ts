@@ -20,7 +20,11 @@ export interface ReplayStorage {
    * @default a store in memory, which cannot restore a checkpoint whose segments are on disk
    */
   readonly segments?: ReplaySegments | undefined;
-  /** Bounds the cached pages. `settle` stores the state once half as many bytes have changed. @default 64 MiB */
+  /**
+   * The size of the cache for pages of the state. `settle` stores the state as segments once its changes reach half
+   * this size.
+   * @default 64 MiB
+   */
   readonly cacheBytes?: number | undefined;
 }
 

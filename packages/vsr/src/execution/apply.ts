@@ -141,8 +141,8 @@ function applyBatch<S>(
   try {
     for (; progress.next < batch.length; progress.next++) {
       const request = batch[progress.next] as ClientRequest;
-      // A request may stop only once to wait for a prefetch of its data. When it resumes, it runs to the end, because
-      // another prefetch may not help either.
+      // A request may stop only once to wait for a prefetch of its data, because another prefetch may not help either.
+      // When it resumes, its reads block instead. A lost segment can still interrupt it.
       const mayStop = progress.next !== partial?.next;
       deferring?.deferSearches?.(mayStop);
       if (mayStop) port?.limitWait?.(untilReadUs);

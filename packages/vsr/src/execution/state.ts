@@ -8,7 +8,10 @@ export interface OpProgress {
   readonly effects: unknown[];
   readonly versionBefore: number;
   changedBytes: number;
-  /** The most rows that a command may change, if a `limit` system op in this prepare has set it. */
+  /**
+   * Set by a `limit` system op in this prepare. In the requests after it, work that may end early stops after about
+   * this many rows.
+   */
   rowsMax?: number;
   wantsCheckpoint: boolean;
   /** Set once the rest of the op has had a prefetch. */

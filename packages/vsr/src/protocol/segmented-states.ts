@@ -76,7 +76,7 @@ export interface SegmentedStates<State> {
    * data. Each request adds a high estimate. It may differ between replicas.
    */
   rewrittenBytes?(): number;
-  /** A high estimate of all segments of a state. @default `StateMachine.sizeBytes` */
+  /** A high estimate of the total size of a state's segments. @default `StateMachine.sizeBytes` */
   storedBytes?(state: State): number;
   /** Evicts pages down to the limit. Call it often, but never during a command or a slice of a query. */
   trim(): void;

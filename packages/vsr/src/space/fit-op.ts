@@ -50,7 +50,7 @@ export interface Excess {
 export interface Fitted {
   /** How many of the requests fit. */
   readonly count: number;
-  /** The requests to log. The first may be a `limit` system op, which caps the rows that the next request changes. */
+  /** The requests to log. The first may be a `limit` system op, which sets `rowsMax` for the next request. */
   readonly logged: readonly ClientRequest[];
   readonly excess?: Excess;
 }
