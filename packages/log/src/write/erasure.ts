@@ -82,8 +82,9 @@ export class Erasure {
   }
 
   /**
-   * Appends an op's prepare again at the end of the log, unless it is unreadable, must be erased, or is being replaced.
-   * A skipped prepare that is still in the index keeps its log file until a later attempt.
+   * Appends an op's prepare again at the end of the log, unless it is unreadable, must be erased, is being replaced, or
+   * does not fit on a nearly full disk. A skipped prepare that is still in the index keeps its log file until a later
+   * attempt.
    */
   private relocate(op: Op, point: OpInView, done: () => void): void {
     const { index, commit, files, read } = this.options;
