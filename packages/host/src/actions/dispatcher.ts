@@ -169,8 +169,8 @@ export class Dispatcher<State> {
     for (const lease of this.leases.all) {
       if (proposal.space === 0) break;
       const hasStep = lease.end !== null || lease.expiresAt <= extendBeforeUs;
-      // Skip a lease that needs no update, unless its tenant is paused for a move. That tenant may have left the
-      // cluster, and its attempts must then stop at once.
+      // Skip a lease that needs no update, unless its tenant's actions are on hold. One cause of a hold is that the
+      // tenant has moved to another cluster, and its attempts must then stop at once.
       if (!hasStep && this.options.queue.heldUntil(state, lease.tenantId) <= nowUs) continue;
       const action = this.find(state, lease);
       if (action?.row.holder !== lease.holder) this.drop(lease);

@@ -48,8 +48,8 @@ export class HandoverNotice<State> {
   private latestWriters({ clientTable }: Replica<State>): ConnectionId[] {
     const writers = [...this.connections.clients()].flatMap(([client, connection]) => {
       const lastOp = clientTable.sessions.get(client)?.lastOp;
-      // Skip connections that stand for one forwarded call (`SingleCall`). A `view` message would end such a call with
-      // an unknown outcome.
+      // Skip connections that stand for one forwarded call (`SingleCall`). A `view` message would end such a call
+      // before its reply, and the node that made it would have to send it again.
       if (lastOp === undefined || this.responses.singleCalls.has(connection)) return [];
       return isInForce('prepared-handovers', this.connections.versionOf(connection)) ? { connection, lastOp } : [];
     });

@@ -51,7 +51,8 @@ export interface HostOptions<State> {
   /** Which trimmed log files to keep for the known archivers. The host lowers `bytesMax` to what the disk can spare. */
   readonly archives?: LogHold | undefined;
   /**
-   * Bounds the pages of the state that stay in memory. A function receives the size of the segment table at the boot.
+   * The size of the cache for pages of the state. If it is a function, it is called at boot with the bytes of memory
+   * used by the table that locates segments on disk.
    * @default 256 MiB
    */
   readonly cacheBytes?: number | ((tableBytes: number) => number);

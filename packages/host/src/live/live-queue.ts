@@ -36,8 +36,8 @@ export class LiveQueue<State> {
   private readonly memory: RunMemory<LiveSet<State>>;
   private readonly captured: (set: LiveSet<State>) => void;
   /**
-   * The tenant's live queries must wait until this time. Each step moves it later by the step's duration divided by
-   * `timeShare`.
+   * The tenant's live queries must wait until this time. Each step moves it later by the time that `charge` counts for
+   * the step, divided by `timeShare`.
    */
   private coveredMs = Number.NEGATIVE_INFINITY;
   /** The sets that may be able to take a step, by caller. */

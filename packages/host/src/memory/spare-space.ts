@@ -22,8 +22,8 @@ const margin = { share: 1 / 4, bytesMax: 1024 * mebibyte } as const;
 /** How often the free disk space is read while the replica is idle and has enough. */
 const idleIntervalUs = 5_000_000;
 /**
- * Checkpoints are always assumed to have this much space, so that small deletes continue even when other programs have
- * filled the disk.
+ * Checkpoints are always assumed to have at least this much space, so that small deletes continue even when other
+ * programs have used some of the space that the log keeps in reserve.
  */
 const unstoredBytesMin = mebibyte;
 

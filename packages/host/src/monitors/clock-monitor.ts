@@ -4,7 +4,7 @@ import type { Ports } from '../context/ports.ts';
 
 const page = 'docs/operations/deployment.md#clocks';
 /**
- * At startup, a gap of at least this size between the newest op's timestamp and the clock is logged. A wrong time zone
+ * At startup, the host logs if the clock is at least this far ahead of the newest op's timestamp. A wrong time zone
  * causes a gap at least this large.
  */
 const startupGapUsMin = 30 * 60_000_000;
