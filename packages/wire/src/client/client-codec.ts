@@ -24,7 +24,10 @@ export interface ClientCodec {
 }
 
 export interface ClientCodecOptions {
-  /** The node passes the platform's faster implementation. @default crc32 from `@kimberlite/base` */
+  /**
+   * Computes the checksums of frames. A node passes the platform's faster implementation.
+   * @default crc32 from `@kimberlite/base`
+   */
   readonly crc32?: Crc32;
   /** The supported protocol versions. @default ownVersions */
   readonly versions?: VersionRange;

@@ -19,7 +19,7 @@ export interface RequestContent {
   readonly commands: readonly ParsedCommand[];
   /**
    * The size from which costs are estimated: the body's length, or the size of its shaped calls when written out in
-   * full.
+   * full, whichever is larger.
    */
   readonly bytes: number;
   /** The heap that the decoded commands take, which grows with the number of their values. */
