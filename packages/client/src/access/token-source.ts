@@ -47,8 +47,8 @@ export class TokenSource implements Credentials {
   #timer: Timer | undefined;
   #isClosed = false;
   /**
-   * Whether calls wait for a new token, instead of failing, when the token has expired or is temporarily unavailable.
-   * It is set once the application uses `mutate` or changes the user with `setToken`.
+   * Whether calls without a timeout wait for a new token, instead of failing, when the token has expired or is
+   * temporarily unavailable. It is set once the application uses `mutate` or changes the user with `setToken`.
    */
   isPatient = false;
   /**

@@ -75,7 +75,10 @@ function resultOf({ position, after }: WatchedChange): EncodedResult {
   return { json: String(after?.['json']), position };
 }
 
-/** @throws `InvalidCommand` for an unknown option */
+/**
+ * Checks a live call's options, and returns their abort signal.
+ * @throws `InvalidCommand` for an unknown option
+ */
 export function signalOf(options: LiveOptions = {}): AbortSignal | undefined {
   const problem = liveOptionsProblem(options);
   if (problem !== null) throw new KimberliteError(invalidOption(problem));

@@ -20,8 +20,9 @@ export function parseDropNote(text: string | null): { readonly drop: string[]; r
 }
 
 /**
- * Which of a module's columns the steps of a newer module have dropped.
- * @param newerSteps Those of a later release, which count even if it has not raised the version.
+ * Returns those of a module's `columns` that the migration steps of a newer module have dropped.
+ * @param newerSteps The names of a later release's steps. They count as newer even if that release has the same
+ * migration version as `module`.
  */
 export function droppedSince(
   log: readonly Entry[],

@@ -24,7 +24,10 @@ const countMs = 5_000;
  * this old, or older while replies are slow.
  */
 const drainMs = 100;
-/** Another backup is tried once the current one has refused reads this many times. */
+/**
+ * Another backup is tried after this many refusals by the current one. Reads that are refused together count once,
+ * because the first refusal moves all of them to the primary.
+ */
 const refusalsMax = 3;
 
 /**

@@ -487,8 +487,8 @@ export class Connections {
     const except = this.active?.endpoint ?? null;
     const primary = this.known === null ? null : this.#policy.of(this.known.primary, nowMs);
     // If the primary has long been silent, alternate between redialling it, since only the connection may be dead, and
-    // dialling other endpoints. Start with another endpoint, because a healthy connection has also long been silent
-    // after an idle time.
+    // dialling other endpoints, if any may be dialled now. Start with another endpoint, because a healthy connection
+    // has also long been silent after an idle time.
     const isDead = this.#isDead(isFailing, nowMs);
     // If the active link is not at the primary, dial the primary's endpoint even if it is the link's own. Behind a
     // balancer, a new connection may reach another node.

@@ -21,8 +21,8 @@ export const requestsGatheringMax = 8;
 export const requestsInFlightMax = sessionWindowMax;
 
 /**
- * No further request is sent while those in flight are expected to return this many times one request's limit on
- * returned rows. They may all end up in one op, which has a limit too.
+ * No further request is sent while the `replyShare` of those in flight adds up to this much, where 1 is a full request.
+ * They may all end up in one op, whose commands share a limit on work.
  */
 export const replySharesInFlightMax = 2;
 

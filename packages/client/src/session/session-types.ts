@@ -22,7 +22,7 @@ export interface SessionOptions {
   readonly endpoints: readonly string[];
   /** A random 128-bit id. It must differ from that of every other client, including earlier runs of this one. */
   readonly client: ClientId;
-  /** The id that the nodes must have. @default that of the first node to answer */
+  /** The cluster id that the nodes must report. @default that of the first node to answer */
   readonly cluster?: ClusterId;
   /** The number of the first connection. @default 1 */
   readonly firstConnection?: ConnectionNumber;
@@ -61,7 +61,7 @@ export type SessionInput =
       /** The call's tenant. If that has moved to another cluster, a `Router` sends the call there. */
       readonly tenantId?: number | undefined;
       readonly packed: Uint8Array;
-      /** The fraction of a request's limit on returned rows to reserve for it. @default 0 */
+      /** The fraction of a request's limit on returned rows to reserve for this command. @default 0 */
       readonly replyShare?: number;
       /** Identifies the table whose rows it returns. The session then scales `replyShare` by that table's results. */
       readonly returnsFrom?: string | undefined;
