@@ -24,7 +24,7 @@ const isExpired = (effect: unknown): effect is Expired =>
 
 /**
  * Counts applied ops and expired rows, and logs alerts. Only the primary reports expiries and alerts, and never on
- * replay, which would repeat them (pitfall 40 in sim/PITFALLS.md). Around a failover both primaries may log one alert,
+ * replay, which would repeat them (pitfall 40a in sim/PITFALLS.md). Around a failover both primaries may log one alert,
  * which is better than losing it.
  */
 export function createAppliedEffects(logger: Logger, metrics: NodeMetrics): AppliedEffects {

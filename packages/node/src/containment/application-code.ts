@@ -22,7 +22,7 @@ export class Owner {
   readonly task: Task;
   /** Set while the module loads. Receives the error if the load has to be terminated. */
   failLoad: ((error: Error) => void) | null = null;
-  /** When the watchdog last terminated one of this owner's asynchronous callbacks. */
+  /** When one of this owner's asynchronous callbacks or `process` listeners was last terminated. */
   terminatedAtMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(module: Owner['module'], name?: string, site?: string, lifetime?: Lifetime) {

@@ -107,8 +107,8 @@ export function containApplication(options: ContainOptions): void {
 }
 
 /**
- * {@link containApplication} for callers that need only the errors. `end` receives the node's own, and must end the
- * process.
+ * Like {@link containApplication}, but `report` receives only the thrown value. `end` receives the node's own uncaught
+ * errors, and must end the process.
  */
 export function catchApplicationErrors(report: (error: unknown) => void, end: (error: unknown) => void): void {
   containApplication({ report: (_, thrown) => report(thrown), end, warn: (message) => process.emitWarning(message) });

@@ -21,7 +21,10 @@ export const endlessMsDefault = 5_000;
 const suspectMsMax = 100;
 /** A callback fills the memory if it grows the process by this much, or takes half of the free heap. */
 const growthBytesMax = 256 * 1_048_576;
-/** For `lastsMs` after one of a function's callbacks was terminated, its other callbacks may run for only `limitMs`. */
+/**
+ * For `lastsMs` after a callback was terminated, the callbacks of the same function or module may run for only
+ * `limitMs`.
+ */
 const probation = { lastsMs: 60_000, limitMs: 30 } as const;
 /** The limit while a module or package loads. A package whose load was terminated stays broken until a restart. */
 export const loadingMsMax = 15_000;

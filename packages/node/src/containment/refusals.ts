@@ -93,7 +93,7 @@ export class Refusals {
 
   /**
    * Whether calls to this function must wait, because a peer is running it and might crash. The wait ends once the
-   * outcome is known.
+   * outcome is known, or at the time limit in peer-crashes.ts.
    */
   isHeld(owner: Owner): boolean {
     return this.held.size > 0 && this.held.has(owner);

@@ -50,8 +50,9 @@ let callersOf: ((hook: Hook) => NodeJS.CallSite[]) | undefined;
 /**
  * Whether Kimberlite or Node is creating the resource for itself. Both do so while they serve the application's code: a
  * log may start its timer during a handler, and the first `fetch` starts the clock of all later ones. Such a resource
- * must outlive the release. So must that of a package which the next load will use too.
- * @param hook The function that the async hook has called.
+ * must outlive the release. So must a resource of an npm package if the module is loaded from local files, because the
+ * next load reuses that package.
+ * @param hook The function that the async hook has called. The resource's creator is found among its callers.
  */
 export function isShared(type: string, hook: Hook, { isOfFiles }: Lifetime): boolean {
   const isHandle = closers.has(type);

@@ -41,7 +41,10 @@ export class Watchdog {
   private startsWatching: () => void = () => {};
   private readonly linkClosed = new Map<number, (wasOpen: boolean) => void>();
 
-  /** @param failed Receives the error if the thread cannot run, as under Node's permission model. */
+  /**
+   * Starts the thread, unless it is already running.
+   * @param failed Receives the error if the thread cannot run, as under Node's permission model.
+   */
   start(failed: (error: unknown) => void): void {
     if (this.worker !== undefined) return;
     Object.defineProperty(globalThis, Symbol.for(interruptKey), { value: this.onInterrupt });
@@ -76,8 +79,9 @@ export class Watchdog {
   };
 
   /**
-   * Has the interrupted callback terminated as soon as the interrupt returns, without its `catch` and `finally` blocks.
-   * The watchdog sends the request, because one from this thread could end the interrupt instead.
+   * Asks the watchdog to terminate the interrupted callback as soon as the interrupt handler returns. Its `catch` and
+   * `finally` blocks do not run. A termination that the main thread sent itself could end the interrupt handler
+   * instead.
    * @returns False if the watchdog does not answer.
    */
   terminate(): boolean {

@@ -29,9 +29,9 @@ export const relayCaller: Caller = {
 };
 
 /**
- * Builds the token in which this node vouches for a caller that it has already authenticated. For an action's caller
- * with access to all tenants, the token names `tenantId`, because another cluster trusts this node only for the tenant
- * that has moved.
+ * Builds the token in which this node vouches for a caller that it has already authenticated. If the caller of an
+ * action or a route has access to all tenants, the token names `tenantId`, because another cluster trusts this node
+ * only for the tenant that has moved.
  */
 export function vouchFor(caller: Caller, tenantId: number): string {
   const coversAllTenants = caller.internalRole !== undefined && caller.tenantId === 'all';
@@ -68,8 +68,8 @@ const foreignSchema = z.union([
 ]);
 
 /**
- * Parses the caller that a node of another cluster vouches for. Returns null unless it is an anonymous caller, or an
- * action's caller in a tenant that `mayActFor` allows.
+ * Parses the caller that a node of another cluster vouches for. Returns null unless it is an anonymous caller, or the
+ * caller of an action or a route in a tenant that `mayActFor` allows.
  */
 export function foreignCaller(json: string, mayActFor: (tenantId: number) => boolean): Caller | null {
   try {

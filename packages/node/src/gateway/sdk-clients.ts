@@ -24,7 +24,8 @@ export interface SdkClientsOptions {
 
 /**
  * The most pooled SDK clients, each of which takes a connection, and a session if it writes. Until the pool has `own`
- * clients, each token gets its own. Further tokens share clients that send a token with each call.
+ * clients, each token gets its own. The function calls of further tokens share clients that send a token with each
+ * call.
  */
 const clientsMax = { all: 1024, own: 256 } as const;
 /**

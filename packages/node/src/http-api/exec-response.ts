@@ -34,7 +34,7 @@ export interface ExecResponseOptions {
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
-  /** @default responseBytesMax */
+  /** The size limit of the response. @default responseBytesMax */
   readonly bytesMax?: number;
 }
 

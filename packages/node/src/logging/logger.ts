@@ -64,8 +64,8 @@ function createPino({ level, replica, position, to }: LoggerOptions): Pino {
 }
 
 /**
- * How often logging may block for 100 ms because the log's pipe is full. The count resets once the reader has caught
- * up.
+ * How many times logging may block for 100 ms because the log's pipe is full. The count resets once the reader has
+ * caught up.
  */
 const waitsMax = 2;
 /** Bytes buffered for a stalled reader or a full disk. Later lines are dropped. */

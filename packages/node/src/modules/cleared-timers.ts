@@ -7,7 +7,8 @@ import type { Lifetime } from '../containment/lifetime.ts';
 
 /**
  * Watches for timers that a release clears while it loads. Call it before the load, and call the returned function
- * afterwards. If the release cleared another's timer and is then refused, `lifetime.hasDisplacedWork` is set.
+ * afterwards. If the release cleared a timer of a release that is or was active, and is then refused,
+ * `lifetime.hasDisplacedWork` is set.
  */
 export function watchClearedTimers(lifetime: Lifetime): () => void {
   let hasCleared = false;

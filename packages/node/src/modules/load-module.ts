@@ -95,8 +95,8 @@ export function loadAs<T>(module: Owner['module'], load: () => Promise<T>, lifet
  * Runs a TypeScript or JavaScript module with all rights of this process. Each call reads and runs the module and its
  * own imports again, and writes nothing. Packages resolve from the importing file, and load once per process.
  * @param subject What to call the module in an error, such as `the machine`.
- * @param texts Those of an earlier load, which take the place of the files.
- * @param lifetime Collects what the module starts, also if it fails.
+ * @param texts The source texts of an earlier load, to use instead of reading the files.
+ * @param lifetime Tracks the timers and sockets that the module opens, even if the load fails.
  * @throws `ModuleError`
  */
 export async function loadModule(

@@ -36,7 +36,10 @@ export class PackageBundle {
   private readonly users = new Set<Lifetime>();
   private isSpent = false;
 
-  /** @param run Runs the file, and returns its exports. */
+  /**
+   * Loads the bundle in `file` for the release whose lifetime is `user`, or reuses an identical one if that is safe.
+   * @param run Runs the file, and returns its exports.
+   */
   static open(file: string, user: Lifetime | undefined, run: () => unknown): PackageBundle {
     const source = readFileSync(file);
     const bundle = offered?.canStandFor(source) ? offered : new PackageBundle(file, source, run() as Loaders);

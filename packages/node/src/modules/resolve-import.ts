@@ -84,8 +84,10 @@ export function aliasCandidates(specifier: string, importer: string, watched: Se
 }
 
 /**
- * Throws if the specifier names a package that is not installed.
- * @param directory That of the application's module. A `file:` URL inside it names one of the application's own files.
+ * Resolves an import to an application file or a package. Throws if the specifier names a package that is not
+ * installed.
+ * @param directory The directory of the application's module. A `file:` URL inside it names one of the application's
+ * own files.
  */
 export function resolveImport(specifier: string, importer: string, directory: string): Target {
   if (isPath(specifier)) return { candidates: candidatesOf(specifier, importer) };

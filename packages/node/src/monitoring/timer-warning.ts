@@ -15,8 +15,8 @@ type Parts = Pick<NodeParts, 'machineName' | 'host'>;
 const hours = timerRetries.forUs / 3_600_000_000;
 
 /**
- * The application's timers that are waiting for a retry. Null if there are none, if the replica has not loaded its
- * state, or while their data is being fetched.
+ * The application's timers that are queued for a retry because their mutation was missing or terminated. Null if there
+ * are none, if the replica has not loaded its state, or while their data is being fetched.
  */
 function queuedTimersOf({ machineName, host }: Parts): RetryingTimers | null {
   const replica = host.inspect();

@@ -25,8 +25,9 @@ const stallMsMax = 1_000;
 const heldMsMax = 30_000;
 
 /**
- * Returns a function that counts the bytes from one peer.
- * @param report Notifies the replica, and returns the timeout that waits for this peer.
+ * Returns a function that counts the bytes from one peer, and postpones the failure timeout while a large message is
+ * arriving.
+ * @param report Notifies the replica of the arrival. Returns the timer that waits for this peer, or null.
  */
 export function bulkArrivals(
   timers: Pick<NodeTimers, 'hold'>,

@@ -174,8 +174,8 @@ export class PeerLink {
   }
 
   /**
-   * Resets the silence counter. Called when the peer has announced a pause on another connection, and so cannot answer
-   * pings.
+   * Resets the silence counter. Called when the peer has announced a prolonged pause on another connection, and so
+   * cannot answer pings.
    */
   excuseSilence(): void {
     this.silentTicks = 0;

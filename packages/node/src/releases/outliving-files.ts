@@ -3,11 +3,12 @@ import { isPageFile, type SiteDirectory } from '../site/site.ts';
 import type { Head, Withdrawal } from './release-format.ts';
 
 // A replaced release keeps serving some of its site's files, because pages that are still open in browsers may request
-// them. These rules decide which.
+// them. So does a release that is being deployed, because another node may switch to it a moment earlier. These rules
+// decide which files.
 
 /**
- * Which files a release stops serving once it is replaced. An operator's explicit withdrawal takes precedence.
- * Otherwise, files without a content hash in their name are withdrawn if the module's edition includes
+ * Which files a release does not serve while it is not the active one. An operator's explicit withdrawal takes
+ * precedence. Otherwise, files without a content hash in their name are withdrawn if the module's edition includes
  * `withdrawn-files` (`hasEdition`), and none if it does not.
  */
 export const withdrawalOf = ({ withdrawn }: Head, id: string, hasEdition: boolean): Withdrawal | undefined =>

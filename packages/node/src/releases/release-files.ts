@@ -51,8 +51,9 @@ export class ReleaseFiles {
   }
 
   /**
-   * @param newer Releases that are served before this one. The paths that they have are left out, which shortens a
-   * node's start.
+   * Writes a release's files to disk, except those that are already there.
+   * @param newer The ids of releases whose files take precedence over this one's. Paths that they have already written
+   * are skipped, which shortens a node's start.
    */
   async unpack(id: string, newer: readonly string[] = []): Promise<Unpacked> {
     const release = this.unpacked.get(id) ?? (await this.begin(id));

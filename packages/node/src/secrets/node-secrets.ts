@@ -49,7 +49,10 @@ export class NodeSecrets {
   private needRestart: readonly string[] = [];
   private problem: string | null = null;
 
-  /** @throws StartError */
+  /**
+   * Reads the secrets file into `process.env`.
+   * @throws StartError
+   */
   constructor(path: string) {
     this.path = path;
     const secrets = readSecrets(path);

@@ -210,7 +210,8 @@ class FileDiskImpl implements FileDisk {
   }
 
   /**
-   * Ends one use of a handle. If the handle was evicted or its file removed during that use, the last user closes it.
+   * Ends one use of a handle. If its file was removed, renamed or replaced meanwhile, the handle stays open so that the
+   * operation can finish, and the last user closes it.
    */
   private release(handle: Handle): void {
     handle.users -= 1;

@@ -17,7 +17,8 @@ import { finishAttempts } from './finish-attempts.ts';
 /** The longest that a transfer waits for started actions. The operator's command gives up after 15 seconds. */
 const transferGraceMsMax = 10_000;
 /**
- * How long a handover waits for the view to change. If it has not, this primary resumes starting background actions.
+ * How long background actions stay paused after a handover begins, so that the view has time to change. If this replica
+ * is then still the primary, it resumes starting them.
  */
 const viewChangeMs = 1000;
 

@@ -99,7 +99,8 @@ export class RouteExchange {
   }
 
   /**
-   * Aborts the request's signal and cancels both bodies. Called when the client will neither read nor send any more.
+   * Aborts the request's signal and cancels both bodies. Called when the client has left, the run was aborted or has
+   * thrown, or the response has ended before the upload.
    */
   cancel(): void {
     this.isCancelled = true;
@@ -114,8 +115,8 @@ export class RouteExchange {
   }
 
   /**
-   * Sends a response, and resolves once the unsent bytes fit the last part. It keeps no reference to the response,
-   * which has its own copy of the body.
+   * Sends a response, and resolves once the rest of its body fits in the one message that `last` returns. It keeps no
+   * reference to the `Response`, so that the copy of the body in that object can be garbage-collected.
    *
    * @param endsRun Whether the run has no calls to wait for, so that the last part follows at once.
    */
