@@ -16,7 +16,7 @@ export interface CertificateOptions {
   readonly hosts: readonly string[];
   /** URI names besides the cluster's. */
   readonly uris?: readonly string[] | undefined;
-  /** Counted from `notBefore` if that is given, otherwise from now. @default 730 */
+  /** Days of validity, counted from `notBefore` if that is given, otherwise from now. @default 730 */
   readonly days?: number | undefined;
   /** @default an hour ago */
   readonly notBefore?: Date | undefined;

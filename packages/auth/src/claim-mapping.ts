@@ -21,13 +21,13 @@ export interface TenantRule {
 
 /** Where an identity provider's tokens state what they allow. */
 export interface ClaimMapping {
-  /** @default 'kimberlite' */
+  /** The claim that states a token's role, tenant and tables. @default 'kimberlite' */
   readonly grantClaim?: string | undefined;
   /** The claim that `roles` maps to a role. It applies only if `tenantClaim` is set too. */
   readonly roleClaim?: string | undefined;
   readonly roles?: readonly RoleRule[] | undefined;
   readonly tenantClaim?: string | undefined;
-  /** @default the claim holds a tenant id */
+  /** Maps the values of `tenantClaim` to tenants. @default the claim holds a tenant id */
   readonly tenants?: readonly TenantRule[] | undefined;
 }
 

@@ -60,8 +60,8 @@ export interface TokenRefusal {
 /** Allows for an issuer whose clock is ahead when checking `nbf` and `iat`. Expiry is checked without tolerance. */
 const clockToleranceSeconds = 60;
 /**
- * If a token's issue time is in the future by at most this much, the login waits for it. Otherwise the login is
- * refused.
+ * If a token's issue time is in the future by at most this much, the login waits for it. Otherwise the login fails.
+ * Within `clockToleranceSeconds` the code is `auth-unavailable`, so the client retries.
  */
 const issueWaitMaxMs = 500;
 
