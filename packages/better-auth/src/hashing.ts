@@ -1,4 +1,4 @@
-// The most password hashes that run at once. Each takes 32 MiB and one of Node's four worker threads. Unbounded, a
+// Limits how many password hashes run at once. Each takes 32 MiB and one of Node's four worker threads. Unbounded, a
 // burst of sign-ups would take a quarter of the routes' memory, and every file read, DNS lookup and other sign-in would
 // wait behind it.
 import { hashPassword, verifyPassword } from 'better-auth/crypto';
