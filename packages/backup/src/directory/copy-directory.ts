@@ -11,7 +11,8 @@ import { repairCopy } from './repair-copy.ts';
 import { type Verified, verifyDirectory, type VerifyDocument } from './verify-directory.ts';
 
 /**
- * How often to try the copy. A running node may trim files while they are being opened, which leaves a gap in the copy.
+ * How many times to try the copy. A running node may trim files while they are being opened, which leaves a gap in the
+ * copy.
  */
 const attemptsMax = 5;
 

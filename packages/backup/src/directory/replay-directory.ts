@@ -14,7 +14,7 @@ import { openWholeLog } from './whole-log.ts';
 
 export interface ReplayOptions {
   readonly until?: Until | undefined;
-  /** @default the table kernel */
+  /** The custom state machine to replay with. @default the table kernel */
   readonly machine?: LoadedMachine | null;
   /** Skips the comparison of a custom machine's replay with the states that the cluster had. */
   readonly unchecked?: boolean | undefined;

@@ -55,9 +55,9 @@ export type FollowEvent =
   | { readonly event: 'problem'; readonly message: string };
 
 export interface FollowOptions extends BackupOptions {
-  /** @default the archive's retention, else a week */
+  /** How far back the archive must stay restorable. @default the archive's retention, else a week */
   readonly retainMs: number | undefined;
-  /** @default a day, or the retention if that is shorter */
+  /** How often a base backup is taken. @default a day, or the retention if that is shorter */
   readonly baseEveryMs: number | undefined;
   /** How often changes go from a spool to its store. @default a second */
   readonly uploadEveryMs?: number | undefined;

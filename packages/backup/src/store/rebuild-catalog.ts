@@ -32,8 +32,8 @@ const generationsSkipped = 1000;
 
 export interface FoundStored extends Stored {
   /**
-   * Set if the catalog was rebuilt. `damage` says what was wrong with the stored catalog, or is null if there was none
-   * in the store.
+   * Set if the catalog was rebuilt. `damage` says what was wrong with the stored catalog, or is null if that catalog
+   * was missing.
    */
   readonly rebuilt?: { readonly warning: string; readonly damage: string | null };
 }

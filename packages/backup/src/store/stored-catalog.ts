@@ -23,7 +23,10 @@ import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } 
 const format = 2;
 /** The format of an index that lists a base with segments. */
 const segmentedFormat = 4;
-/** How often a reader reloads the catalog and tries again when an object is gone because the writer has replaced it. */
+/**
+ * How many times a reader reloads the catalog and tries again when an object is gone because the writer has replaced
+ * it.
+ */
 export const rereadsMax = 5;
 
 const count = z.number().int().nonnegative();
