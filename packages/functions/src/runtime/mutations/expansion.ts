@@ -80,8 +80,9 @@ function holderOf({ caller, callers }: ProposedRequest, { token }: Invoke, index
 }
 
 /**
- * Logs a retry with the fingerprint of its first attempt, if that differs only in lacking microseconds.
- * @param inOp The fingerprint with which an earlier run that is not yet applied has taken the key.
+ * Gives a retry the fingerprint of its first attempt, if that attempt sent the same input without microseconds, as an
+ * SDK of release 0.3.0 does. The retry would otherwise look like a different call with the same idempotency key.
+ * @param inOp The fingerprint of an earlier run with the same key, if that run has not been applied yet.
  */
 function matchCoarseAttempt(fork: Fork, ran: Ran, inOp: string | undefined): void {
   const { call, key, coarseFingerprint: fingerprint } = ran;
