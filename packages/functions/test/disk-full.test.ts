@@ -64,17 +64,19 @@ test('nearly full disks refuse only the mutations that add data, and leave their
   const add = call('add', 'cy', { idempotencyId: 'key' });
   expect(exec(call('remove', 'ada'), add, call('shorten', 'bob'))).toEqual(['ok', 'DiskFull', 'ok']);
   expect(runs.map(({ outcome }) => outcome)).toEqual(['ok', 'refused', 'ok']);
+  expect(runs.map(({ full }) => full)).toEqual([undefined, 'disk', undefined]);
   expect(owners()).toEqual(['b']);
   setFree(plenty);
   expect([exec(add), owners()]).toEqual([['ok'], ['b', 'cy']]);
 });
 
 test('a full heap refuses only the mutations that add data, and leaves their keys unused', () => {
-  const { hosts, exec, owners, setFree, fillHeap } = start(put('ada', 1), put('bob', 1));
+  const { hosts, runs, exec, owners, setFree, fillHeap } = start(put('ada', 1), put('bob', 1));
   setFree(plenty);
   fillHeap(0.75);
   const add = call('add', 'cy', { idempotencyId: 'key' });
   expect(exec(call('remove', 'ada'), add, call('shorten', 'bob'))).toEqual(['ok', 'QuotaExceeded', 'ok']);
+  expect(runs.map(({ full }) => full)).toEqual([undefined, 'heap', undefined]);
   hosts.run(1_000);
   hosts.send([add]);
   expect(decodeOutcomes(hosts.replies().at(-1).body).value).toMatchObject([

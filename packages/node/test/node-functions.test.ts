@@ -65,3 +65,12 @@ it("has series only for the current module's functions", async () => {
     tookMs: 4,
   });
 });
+
+it('counts a mutation that is refused after its run with the refusals of what was full', async () => {
+  const metrics = quietMetrics();
+  const functions = new FunctionMetrics(metrics);
+  functions.add(run('add', 'refused'));
+  for (const full of ['heap', 'heap', 'disk'] as const) functions.add({ ...run('add', 'refused'), full });
+  expect(await sample(metrics, 'kimberlite_heap_refusals_total')).toBe(2);
+  expect(await sample(metrics, 'kimberlite_disk_refusals_total')).toBe(1);
+});

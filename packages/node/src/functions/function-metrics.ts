@@ -12,8 +12,10 @@ interface Tally {
 /** Counts runs by function. Only the current module's names are labels, so callers cannot add series. */
 export class FunctionMetrics {
   private tallies: ReadonlyMap<string, Tally> = new Map();
+  private readonly metrics: NodeMetrics;
 
   constructor(metrics: NodeMetrics) {
+    this.metrics = metrics;
     metrics.watchLabelledCounter('function_runs_total', ['function', 'outcome'], () =>
       [...this.tallies].flatMap(([name, { runs }]) =>
         Object.entries(runs).map(([outcome, value]) => ({ labels: { function: name, outcome }, value })),
@@ -34,7 +36,9 @@ export class FunctionMetrics {
     this.tallies = new Map(Object.entries(functions).map(([name, { kind }]) => [name, { ...tallyOf(name), kind }]));
   }
 
-  add({ name, outcome, tookMs }: FunctionRun): void {
+  add({ name, outcome, tookMs, full }: FunctionRun): void {
+    // The host counts the requests that it refuses. It admits a mutation, because only the run shows whether data grows.
+    if (full !== undefined) this.metrics.count(full === 'heap' ? 'heap_refusals_total' : 'disk_refusals_total', 1);
     const tally = this.tallies.get(name);
     if (tally === undefined) return;
     tally.runs[outcome] += 1;

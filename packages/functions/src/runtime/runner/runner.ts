@@ -498,7 +498,7 @@ export class FunctionRunner {
   /** Reports that the disks, or the heap if it is given, have no space for what the latest run has written. */
   refuseGrowth(neededBytes: number = 0, heap?: { readonly usedBytes: number; readonly limitBytes: number }): Ending {
     const run = this.finished.pop();
-    if (run !== undefined) this.finished.push({ ...run, outcome: 'refused' });
+    if (run !== undefined) this.finished.push({ ...run, outcome: 'refused', full: heap ? 'heap' : 'disk' });
     return { result: heap ? `heap ${heap.usedBytes} ${neededBytes} ${heap.limitBytes}` : '', failure: 'DiskFull' };
   }
 

@@ -34,10 +34,12 @@ export interface FunctionRun {
   readonly kind: 'mutation' | 'query' | 'action' | 'route';
   readonly tenantId: number;
   /**
-   * `refused` means that the input or the caller's role kept the handler from running, or that the disks had no space
+   * `refused` means that the input or the caller's role kept the handler from running, or that there was no space
    * for its writes.
    */
   readonly outcome: 'ok' | 'rejected' | 'refused' | 'failed';
+  /** What had no space for its writes, if it was refused for that reason. */
+  readonly full?: 'disk' | 'heap';
   readonly tookMs: number;
   /** Set if it failed. `site` is the frame of the application's code that threw, or else the function's definition. */
   readonly error?: {
