@@ -18,3 +18,9 @@ test('released clients, which refuse unknown fields, do not receive the hash', (
   const hasHash = (version: number): boolean => JSON.stringify(toVersion(version, messages)).includes('functionsHash');
   expect([1, 2, 3].map(hasHash)).toEqual([false, false, true]);
 });
+
+test('released clients do not receive the edition', () => {
+  const messages = rows('a').map((row): ServerMessage => ({ type: 'status', row: { ...row, edition: '0.6' } }));
+  const hasEdition = (version: number): boolean => JSON.stringify(toVersion(version, messages)).includes('edition');
+  expect([1, 2, 3, 4, 5, 6].filter(hasEdition)).toEqual([6]);
+});

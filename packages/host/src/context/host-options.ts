@@ -116,6 +116,7 @@ export interface ShellStatus
     | 'memberZones'
     | 'memberPeers'
     | 'hasBackup'
+    | 'edition'
     | 'secretsDigest'
     | 'archives'
     | 'restoreDrill'

@@ -1,5 +1,6 @@
 import {
   editionHas,
+  editionOf,
   type FunctionRun,
   FunctionRunner,
   type Functions,
@@ -168,9 +169,10 @@ export class NodeFunctions {
     follower.use(this.source);
   }
 
-  /** This class's contribution to the node's status: the hash of the loaded module. */
-  describe(): { readonly functionsHash?: string } {
-    return this.module === null ? {} : { functionsHash: this.module.hash };
+  /** This class's contribution to the node's status: the hash and edition of the loaded module. */
+  describe(): { readonly functionsHash?: string; readonly edition?: string } {
+    const edition = editionOf(this.source.functions ?? {});
+    return { ...(this.module && { functionsHash: this.module.hash }), ...(typeof edition === 'string' && { edition }) };
   }
 
   warnings(): readonly StatusWarning[] {

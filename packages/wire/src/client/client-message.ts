@@ -142,6 +142,8 @@ export interface StatusRow {
   readonly members: readonly MemberAddress[];
   /** The hash of the node's module of functions. Absent if it has none, and before protocol version 3. */
   readonly functionsHash?: string;
+  /** The edition that the node's module names. Absent if it names none, and before protocol version 6. */
+  readonly edition?: string;
   /** The node's `zone`. Like the other zone fields, it is absent if not set, and before protocol version 3. */
   readonly zone?: string;
   /** The node's `primaryZones`, best first. */

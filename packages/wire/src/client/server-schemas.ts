@@ -98,6 +98,7 @@ const statusRow = () =>
     damageRepaired: natural,
     members,
     functionsHash: optional(messageText),
+    edition: optional(messageText),
     zone: optional(zone),
     primaryZones: optional(list(zone, zonesMax)),
     primaryHoldSeconds: optional(natural),

@@ -12,6 +12,7 @@ export function toVersion(version: number, messages: readonly ServerMessage[]): 
 function toVersion5(message: ServerMessage): ServerMessage {
   if (message.type !== 'status') return message;
   const {
+    edition: _edition,
     hasBackup: _hasBackup,
     secretsDigest: _secrets,
     archives: _archives,
