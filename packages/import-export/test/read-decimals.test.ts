@@ -95,3 +95,21 @@ it('reads a damaged uuid as that uuid or not at all', async () => {
     { seed: 1, numRuns: 100 },
   );
 });
+
+it.each([
+  ['id,v\n1,0.99\n2,19.90\n3,', 'decimal', '0.99', '19.9', null],
+  ['id;v\n1;1.234,50\n2;(0,05)', 'decimal', '1234.5', '-0.05'],
+  ['[{"id":1,"v":19.9},{"id":2,"v":0.25},{"id":3,"v":3}]', 'decimal', '19.9', '0.25', '3'],
+  ['id,unitPrice\n1,0.0125', 'decimal', '0.0125'],
+  ['id,price\n1,3', 'int', 3],
+  ['id,price\n1,0.10000000000000001', 'float', 0.1],
+  ['id,price\n1,1.5e300', 'float', 1.5e300],
+  ['id,v\n1,52.52\n2,13.4049', 'float', 52.52, 13.4049],
+  ['id,v\n1,21.5', 'float', 21.5],
+  ['id,version\n1,1.10', 'text', '1.10'],
+])('in the edition, only amounts become decimals: %j', async (file, ...expected) => {
+  const { columns, rows, notes } = await read(file, '', undefined, 6, true);
+  const { name, reading } = columns[1];
+  expect([reading.type, ...rows.map((row) => row[name])]).toEqual(expected);
+  expect(notes.join().includes('may hold money')).toBe(reading.type === 'decimal');
+});

@@ -18,6 +18,7 @@ export async function read(
   typed = '',
   chunkBytes = content.length > 2_000 ? 65_536 : 17,
   versionInForce = 2,
+  hasExactAmounts = false,
 ) {
   // The CLI's own parser, so that a test can pass the very flag that an error suggests.
   const flags = parseRowFlags(`--table t --create ${typed}`);
@@ -26,7 +27,7 @@ export async function read(
     source,
     { tenantId: 1, table: 't', hasTenant: false, schema: null },
     flags,
-    async () => versionInForce,
+    async () => ({ hasNewTypes: versionInForce >= 3, hasExactAmounts }),
   );
   const rows = [];
   for await (const records of source.read()) rows.push(...records.map((each) => convertRow(each, plan.columns, flags)));

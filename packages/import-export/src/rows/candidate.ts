@@ -6,7 +6,7 @@ import { Problem } from '../values/problem.ts';
 import { decimalOf, numberText, type Reading, readValue, scalarText, type ValueFlags } from '../values/read-value.ts';
 import { isBareMidnight, isRoundedTime, mayBeOtherThanDate, readDate } from '../values/timestamps.ts';
 import { Collisions } from './collisions.ts';
-import { namesVersion } from './column-names.ts';
+import { namesAmount, namesVersion } from './column-names.ts';
 import { JsonChanges } from './json-changes.ts';
 import type { FileNotation } from './notation.ts';
 import { NumberForms } from './number-forms.ts';
@@ -19,6 +19,12 @@ import { cite, type Doubt, type Sample, Tally } from './value-failure.ts';
 const mismatchesMax = 20;
 
 const otherType = new Problem('has another type', '');
+
+function placesOf(number: string): number {
+  if (number.includes('e') || number.includes('E')) return Infinity;
+  const point = number.indexOf('.');
+  return point === -1 ? 0 : number.length - point - 1;
+}
 
 export type Objection = Sample & { readonly problem: Problem };
 
@@ -47,6 +53,8 @@ export class Candidate {
   private readonly jsonChanges = new JsonChanges();
   private readonly truthSpellings = new Collisions();
   private hasPoint = false;
+  /** The most digits after a decimal mark. Infinite once a number has an exponent. */
+  private placesMax = 0;
   private negativeZero: Sample | null = null;
   /** The first midnight without a zone, which is read as a date, and the first date such as `2024.01.31`. */
   private midnight: Sample | null = null;
@@ -123,6 +131,7 @@ export class Candidate {
     if (mayBeLong && this.beyondDecimal === null && decimalOf(text) === null) this.beyondDecimal = { line, field };
     this.hasPoint ||= text.includes('.');
     const spelled = field instanceof Numeral ? field.text : text;
+    this.placesMax = Math.max(this.placesMax, placesOf(spelled));
     if (isNegativeZero(spelled)) this.negativeZero ??= { line, field };
     this.numberForms.observe(spelled, field, line);
   }
@@ -153,6 +162,15 @@ export class Candidate {
     return this.reading.type === 'float' && this.hasPoint && this.beyondDecimal === null && !this.isWhole()
       ? this.rounded.first
       : null;
+  }
+
+  /**
+   * Whether the numbers look like money, by their header or their two decimal places, and a decimal holds them all.
+   * Printed floats such as `0.10000000000000001` do not count, because a decimal would keep their rounding error.
+   */
+  holdsAmounts(header: string): boolean {
+    if (!this.hasPoint || this.beyondDecimal !== null || this.longFloat !== null) return false;
+    return this.placesMax === 2 || namesAmount(header);
   }
 
   /**

@@ -18,6 +18,14 @@ import { cite, type Doubt, type Sample, valueFailure } from './value-failure.ts'
 
 type Origin = Pick<Reading, 'isCsv' | 'isTypeGiven'>;
 
+/** Which of the types that depend on the cluster a new column may get. */
+export interface Inference {
+  /** Whether the cluster has `decimal` and `uuid`. */
+  readonly hasNewTypes: boolean;
+  /** Whether prices become decimals. Programs read those as strings, so the cluster's module must name an edition. */
+  readonly hasExactAmounts: boolean;
+}
+
 /**
  * The candidate ways to read a column as one type. There are two while the decimal mark (`.` or `,`) or the order of
  * day and month is unknown.
@@ -181,12 +189,12 @@ export class ColumnSurvey {
       this.isUuid ||
       this.chosen()
         .fitting()
-        .some((candidate) => candidate.proofOfDecimal() !== null)
+        .some((candidate) => candidate.proofOfDecimal() !== null || candidate.holdsAmounts(this.header))
     );
   }
 
   /** Decides how to read the column. The rest of the file may settle what this column leaves open. */
-  resolve(file: FileNotation, hasNewTypes: boolean): Reading {
+  resolve(file: FileNotation, { hasNewTypes, hasExactAmounts }: Inference): Reading {
     const infersNewType = hasNewTypes && this.suggestsNewType();
     if (this.declared === null) this.avoidLoss(file, infersNewType);
     const candidate = this.settle(this.chosen(), file);
@@ -194,14 +202,15 @@ export class ColumnSurvey {
     if (unsettled !== null) throw this.failure(unsettled, unsettled.problem);
     if (this.declared === 'int' && fraction !== null) throw this.failure(fraction, notWhole);
     if (this.declared === 'decimal' && beyondDecimal !== null) throw this.failure(beyondDecimal, notDecimal);
-    const type = this.declared ?? this.inferredType(candidate, infersNewType);
+    const type = this.declared ?? this.inferredType(candidate, infersNewType, hasExactAmounts);
     this.resolved = { candidate, type };
     return { ...reading, type };
   }
 
-  private inferredType(candidate: Candidate, infersNewType: boolean): ColumnType {
+  private inferredType(candidate: Candidate, infersNewType: boolean, hasExactAmounts: boolean): ColumnType {
     if (infersNewType && this.isUuid) return 'uuid';
     if (infersNewType && candidate.proofOfDecimal() !== null) return 'decimal';
+    if (infersNewType && hasExactAmounts && candidate.holdsAmounts(this.header)) return 'decimal';
     return candidate.reading.type === 'float' && candidate.isWhole() ? 'int' : candidate.reading.type;
   }
 
@@ -239,9 +248,13 @@ export class ColumnSurvey {
   notes(wordsReadAsNull: ReadonlySet<string>): readonly string[] {
     assert(this.resolved !== null, 'the column is resolved');
     const { candidate, type } = this.resolved;
-    const proof = this.declared === null && type === 'decimal' ? candidate.proofOfDecimal() : null;
+    const proof = candidate.proofOfDecimal();
+    const whyDecimal =
+      proof === null ? 'it may hold money, whose sums must be exact' : `a float would round ${cite(proof)}`;
     return [
-      ...(proof === null ? [] : [`is decimal because a float would round ${cite(proof)}; --types can change that`]),
+      ...(this.declared === null && type === 'decimal'
+        ? [`is decimal because ${whyDecimal}; --types can change that`]
+        : []),
       ...(this.declared === null && type === 'uuid' && this.first !== null && !this.isWrapped
         ? [
             `is uuid because of values such as ${cite(this.first)}; --types can make it text, which takes other values too`,

@@ -1,5 +1,7 @@
 import type { Database } from '@kimberlite/client';
+import { columnRules } from '@kimberlite/kernel';
 import {
+  connectTimeoutMs,
   type Endpoints,
   grantOf,
   type Reader,
@@ -13,6 +15,7 @@ import { type ImportFile, type Input, openInput } from '../files/input.ts';
 import { openRecords } from '../files/open-records.ts';
 import { refuseUnfinishedExport } from '../progress-file.ts';
 import { checkParents } from './check-parents.ts';
+import type { Inference } from './column-survey.ts';
 import type { JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
 import { planImport } from './plan-import.ts';
@@ -112,15 +115,21 @@ async function check(
   const { source, description } = await openRecords(input, flags, target.schema?.columns.map((c) => c.name) ?? []);
   reporter.note(`Reading ${filled.size > 1 ? `${name}: ` : ''}${description}.`);
   const showCheck = (): void => reporter.progress(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
-  const plan = await planImport(observed(source, showCheck), target, flags, () => versionInForce(client));
+  const plan = await planImport(observed(source, showCheck), target, flags, () => inferenceOf(client));
   const advice = await checkParents(catalogue, { source, target, plan, flags }, filled);
   const from = await resumePoint(client, { path, target, plan, flags });
   reporter.endProgress();
   return { name, path, source, target, plan, from, flags, advice };
 }
 
-/** The cluster's protocol version. It never falls, so the highest that any replica reports is in force. */
-async function versionInForce(client: Database): Promise<number> {
-  const { replicas } = await client.status();
-  return Math.max(0, ...replicas.map((replica) => (replica.reachable ? replica.versionInForce : 0)));
+async function inferenceOf(client: Database): Promise<Inference> {
+  const quick = await client.status();
+  // Ask again with more time if no node has answered, so that a slow link does not change a column's type.
+  const { replicas } = quick.cluster === null ? await client.status({ timeoutMs: connectTimeoutMs }) : quick;
+  const nodes = replicas.filter((replica) => replica.reachable);
+  return {
+    // The protocol version never falls, so the highest that any replica reports is in force.
+    hasNewTypes: nodes.some(({ versionInForce }) => versionInForce >= columnRules.decimal.since),
+    hasExactAmounts: nodes.some(({ edition }) => edition !== undefined),
+  };
 }

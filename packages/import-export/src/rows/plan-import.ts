@@ -1,7 +1,8 @@
-import { columnRules, keyColumnsMax } from '@kimberlite/kernel';
+import { keyColumnsMax } from '@kimberlite/kernel';
 import { CliFailure, fail, type TableSchema, UsageFailure } from '@kimberlite/tooling';
 import { quoted, type RecordSource } from '../files/field.ts';
 import { freeName, selects } from './column-names.ts';
+import type { Inference } from './column-survey.ts';
 import { type ColumnPlan, convertRow } from './convert-row.ts';
 import { type Duplicate, findDuplicate } from './find-duplicate.ts';
 import type { RowFlags } from './flags.ts';
@@ -160,13 +161,13 @@ function uuidKeysOf({ columns, rows }: File, schema: TableSchema | null): readon
 
 /**
  * Checks the whole file against the table, and decides types and key. Writes nothing.
- * @param versionInForce Called only if the file suggests a type that an older cluster lacks.
+ * @param askCluster Called only if the file suggests a type that depends on the cluster.
  */
 export async function planImport(
   source: RecordSource,
   target: Target,
   flags: RowFlags,
-  versionInForce: () => Promise<number>,
+  askCluster: () => Promise<Inference>,
 ): Promise<ImportPlan> {
   const { columns: surveyed, rows, notes: fileNotes } = await surveyFile(source, target, flags);
   const { table, schema } = target;
@@ -179,10 +180,11 @@ export async function planImport(
   }
   const evidence = surveyed.flatMap(({ survey }) => survey.evidence() ?? []);
   const hasDottedDates = surveyed.some(({ survey }) => survey.hasDottedDates());
-  const hasNewTypes =
-    surveyed.some(({ survey }) => survey.suggestsNewType()) && (await versionInForce()) >= columnRules.decimal.since;
+  const inference = surveyed.some(({ survey }) => survey.suggestsNewType())
+    ? await askCluster()
+    : { hasNewTypes: false, hasExactAmounts: false };
   const resolved = surveyed.map((column) => ({
-    reading: column.survey.resolve({ evidence, delimiter: source.delimiter, hasDottedDates }, hasNewTypes),
+    reading: column.survey.resolve({ evidence, delimiter: source.delimiter, hasDottedDates }, inference),
     ...column,
   }));
   const file = { source, columns: resolved, rows, flags };
