@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startDatabase } from '../../testing/src/index.ts';
 import { compareNodes } from '../src/move/checks.ts';
 import { warnOfSignOut } from '../src/move/preflight.ts';
+import { revocationProblems } from '../src/move/revocations-check.ts';
 
 const node = {
   replica: 0,
@@ -65,4 +66,32 @@ test('another signing key warns only if the tenant has a default secret for sign
   expect(notes).toEqual([]);
   await moveTo('other');
   expect(notes).toEqual([expect.stringContaining('sign in again')]);
+});
+
+test("a move that would revoke other tenants' users is refused in the edition, and otherwise warns", async () => {
+  // One database plays both sides. Its subjects arrive as hashes, which it does not have yet.
+  const client = await startDatabase();
+  onTestFinished(() => client.close());
+  const notes: string[] = [];
+  const others = Array.from({ length: 49_998 }, (_, i) => ({ kind: 'tokenId', value: `t${i}` }));
+  const crowded = {
+    query: (query) => client.query(query).then((page) => ({ ...page, rows: [...page.rows, ...others] })),
+  };
+  const check = (tenantId: number, edition?: string) =>
+    revocationProblems({
+      tenantId,
+      source: { client },
+      target: { client: crowded, version: 6, nodes: [{ edition }] },
+      reporter: { note: (text) => notes.push(text) },
+    });
+  await client.exec({ type: 'RevokeTokens', subject: 'ada' });
+  expect(await check(1, '0.6')).toEqual([]);
+
+  // Tenant 2 now has its own entry, as after an interrupted move.
+  await client.exec({ type: 'RevokeTokens', subject: 'ada', forTenant: 2 });
+  expect(await check(2, '0.6')).toEqual([]);
+  expect(await check(1, '0.6')).toEqual([{ check: 'revocations', message: expect.stringContaining('50001') }]);
+  expect(notes).toEqual([]);
+  expect(await check(1)).toEqual([]);
+  expect(notes).toEqual([expect.stringContaining('signs out their users')]);
 });

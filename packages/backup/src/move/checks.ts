@@ -85,10 +85,10 @@ const clock: Check = ({ leadMs: from }, { leadMs: to }) => [
 
 const checks = { ca, tokens, visitors, origins, functions, space, clock };
 
-export type CheckName = keyof typeof checks | 'endpoints';
+export type CheckName = keyof typeof checks | 'endpoints' | 'revocations';
 
 /** The checks that an operator may skip. None is needed to keep the tenant's data intact. */
-export const checkNames = ['endpoints', ...Object.keys(checks)] as readonly CheckName[];
+export const checkNames = ['endpoints', ...Object.keys(checks), 'revocations'] as readonly CheckName[];
 
 export interface CheckProblem {
   readonly check: CheckName;

@@ -14,6 +14,7 @@ import { requestProfile, SourceError } from '../network/node-requests.ts';
 import { Sources } from '../network/sources.ts';
 import { type CheckName, type CheckProblem, compareNodes, type NodeFacts } from './checks.ts';
 import { type MoveCluster, moveRecord, tenantSize } from './move-cluster.ts';
+import { revocationProblems } from './revocations-check.ts';
 
 /** How long to wait for the nodes to answer. It covers a failover. */
 const profileWaitMs = 5000;
@@ -229,5 +230,8 @@ export async function checkMove(options: Preflight): Promise<void> {
   await requireRevocations(options, from);
   await requireDueWork(options);
   await warnOfSignOut(options, [...from, ...to]);
-  await refuseProblems(options, compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)));
+  await refuseProblems(options, [
+    ...compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)),
+    ...(await revocationProblems(options)),
+  ]);
 }
