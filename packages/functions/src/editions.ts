@@ -28,6 +28,10 @@ export const editionChanges = {
   'stopped-releases': { since: '0.6', summary: 'A replaced release stops' },
   'exact-values': { since: '0.6', summary: 'A typed table returns only values of its types' },
   'sql-nulls': { since: '0.6', summary: "Untyped tables follow SQL's null rules" },
+  'brief-callbacks': { since: '0.6', summary: 'An endless callback ends after 100 ms' },
+  // The CLI applies these two if the nodes' status names any edition.
+  'exact-amounts': { since: '0.6', summary: 'Imported prices are decimals' },
+  'guarded-moves': { since: '0.6', summary: "A move refuses to sign out other tenants' users" },
 } as const satisfies Readonly<Record<string, { since: Edition; summary: string }>>;
 
 /** @internal */

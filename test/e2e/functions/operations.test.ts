@@ -203,3 +203,53 @@ test.each([
   }
   expect((await db.tenant(1).functions().running({})).result).toEqual(running);
 });
+
+test('in the edition, endless callbacks end early and imported prices add up exactly', async () => {
+  const { path } = writeApp();
+  const write = (options: string): void =>
+    writeFileSync(
+      path,
+      `import { defineFunctions, mutation, z } from 'kimberlite/functions';
+      let isStuck = false;
+      setInterval(() => { while (isStuck); }, 20);
+      const compute = () => { for (const start = process.cpuUsage(); process.cpuUsage(start).user < 500_000; ); };
+      export default defineFunctions({
+        timer: mutation(z.object({}), () => void setTimeout(() => { for (;;); })),
+        promise: mutation(z.object({}), () => void Promise.resolve().then(() => { for (;;); })),
+        topLevel: mutation(z.object({}), () => void (isStuck = true)),
+        slow: mutation(z.object({}), () => void setTimeout(() => { compute(); throw new Error('FINISHED'); })),
+      }, ${options});`,
+    );
+  write("{ edition: '0.6' }");
+  const cluster = await clusterForTest({ nodes: 1, settings: { functions: path } });
+  const db = await cluster.connect();
+  const api = db.tenant(1).functions();
+  const file = join(path, '../prices.csv');
+  writeFileSync(file, 'id,price\n1,0.10\n2,0.20\n');
+  const importedSum = async (table: string): Promise<unknown> => {
+    const flags = ['--tenant', '1', '--table', table, '--create', ...cluster.flags];
+    expect(await cli(['import', file, ...flags])).toMatchObject({ code: 0 });
+    return (await db.query({ tenantId: 1, table, aggregates: { sum: { sum: 'price' } } })).rows[0]?.['sum'];
+  };
+  const limitsMs = (): number[] =>
+    cluster
+      .log(0)
+      .split('\n')
+      .flatMap((line) => /ran for more than (\d+) ms without/.exec(line)?.[1] ?? [])
+      .map(Number);
+
+  await until('decimals are in force', async () => ((await cluster.status(0))?.versionInForce ?? 0) >= 3);
+  expect.soft(await importedSum('exact')).toBe('0.3');
+  for (const [i, name] of ['timer', 'promise', 'topLevel'].entries()) {
+    await api[name]({});
+    await until(`the callback of ${name} is terminated`, () => limitsMs().length > i);
+    expect(limitsMs()[i]).toBe(100);
+  }
+
+  write('{}');
+  process.kill(cluster.pid(0) ?? Number.NaN, 'SIGHUP');
+  await until('the node has left the edition', () => cluster.log(0).includes('reloaded the functions'));
+  expect(await importedSum('rounded')).toBe(0.1 + 0.2);
+  await api.slow({});
+  await until('the slow callback has finished', () => cluster.log(0).includes('FINISHED'));
+});

@@ -15,8 +15,8 @@ import { sampleMs, type Watchdog } from './watchdog.ts';
  */
 export const endlessMsDefault = 5_000;
 /**
- * The time limit of a callback that fills the memory, or whose owner has had a callback terminated before. It is short,
- * because a primary that is silent for 200 ms is replaced.
+ * The time limit of a callback whose module names an edition, that fills the memory, or whose owner has had a callback
+ * terminated before. It is short, because a primary that is silent for 200 ms is replaced.
  */
 const suspectMsMax = 100;
 /** A callback fills the memory if it grows the process by this much, or takes half of the free heap. */
@@ -177,10 +177,11 @@ function hasStackLeft(): boolean {
 
 /**
  * How long a callback may run before it is terminated. An owner gets the longer `firstMs` only until its first
- * termination, so a recurring fault stalls the node only once for each reload.
+ * termination, so a recurring fault stalls the node only once for each reload. A module that names an edition never
+ * gets it.
  */
-export function limitOf({ terminatedAtMs }: Owner, firstMs: number): number {
-  if (terminatedAtMs === Number.NEGATIVE_INFINITY) return firstMs;
+export function limitOf({ terminatedAtMs, task }: Owner, firstMs: number): number {
+  if (terminatedAtMs === Number.NEGATIVE_INFINITY) return task.lifetime?.hasBriefCallbacks ? suspectMsMax : firstMs;
   return performance.now() - terminatedAtMs < probation.lastsMs ? probation.limitMs : suspectMsMax;
 }
 

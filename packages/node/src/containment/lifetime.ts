@@ -24,6 +24,8 @@ export class Lifetime {
    * process ends.
    */
   stopsWhenReplaced = false;
+  /** Whether its late callbacks get the short time limit from the start, instead of only after a termination. */
+  hasBriefCallbacks = false;
   wasInForce = false;
   /**
    * Set when a refused release is stopped, if loading it may have cancelled background work of the active release, for

@@ -13,9 +13,12 @@ export async function loadFunctions(path: string, texts?: ModuleTexts, lifetime?
   const module = await loadModule(path, 'the functions module', texts, lifetime);
   const functions = module.exports['default'];
   const problem = problemOfFunctions(functions);
-  if (problem === null) return { functions: withSchemaExports(functions as Functions, module.exports), ...module };
-  const fix = 'write `export default defineFunctions({ … })`';
-  throw new ModuleError(`${path} does not export functions: ${problem}; ${fix}`, module.files);
+  if (problem !== null) {
+    const fix = 'write `export default defineFunctions({ … })`';
+    throw new ModuleError(`${path} does not export functions: ${problem}; ${fix}`, module.files);
+  }
+  if (lifetime !== undefined) lifetime.hasBriefCallbacks = editionHas(functions as Functions, 'brief-callbacks');
+  return { functions: withSchemaExports(functions as Functions, module.exports), ...module };
 }
 
 /**
