@@ -50,3 +50,7 @@ test('the regressions folder exists', () => {
 test('a repeated key that is chained to a call which did not fit its op does not count as executed', () => {
   expect(runSeed(1_200_000_186, { actions: false }, platformHasher).failure).toBeNull();
 });
+
+test('a fork does not count as stale after an op in flight has set a timer, which records its session', () => {
+  expect(runSeed(3_512_883_340, { endsWhenCalm: true }, platformHasher).failure).toBeNull();
+});

@@ -29,7 +29,10 @@ function applyOp(machine: KernelStateMachine, fork: Fork, { requests, version }:
     if (outcome.ok) return !outcome.isReplay;
     return outcome.error.code === 'FunctionRejected' || outcome.error.code === 'FunctionFailed';
   };
-  return requests.every((request) => callsOf(machine, request, version)?.every(isForeseen));
+  return requests.every((request) => {
+    fork.beginRequest(request.session ?? 0);
+    return callsOf(machine, request, version)?.every(isForeseen);
+  });
 }
 
 /**
