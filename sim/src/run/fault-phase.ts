@@ -1,8 +1,11 @@
 import { type Scenario, ScenarioRunner, Stage } from '../nemesis/scenario.ts';
 import type { Harness } from './harness.ts';
 
-/** How often the phase may be extended by half its planned length. */
-const extensionsMax = 8;
+/**
+ * How often the phase may be extended by half its planned length. A few clients on a slow network, with two nodes that
+ * any fault stops, can need over five times that length to reach the plan's minimum of commands.
+ */
+const extensionsMax = 16;
 /** The virtual seconds that a scenario may continue after the planned faults. */
 const scenarioSecondsMax = 20;
 
