@@ -23,8 +23,8 @@ export interface Disk {
     spare?: Uint8Array,
   ) => void;
   /**
-   * Fills `into` before it returns, or fails as `read` does. It sees completed writes. Without it, the log keeps all
-   * segments in memory.
+   * A synchronous `read`, which sees all completed writes. If a disk lacks this method, the log keeps all segments in
+   * memory.
    */
   readonly readNow?: (file: string, offset: number, into: Uint8Array) => Result<void, DiskError>;
   /** Writes within the file's size. The caller must not modify `bytes` until completion. */

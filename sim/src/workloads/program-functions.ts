@@ -58,8 +58,8 @@ const laggingRate = 0.3;
  */
 const oneQueryWork = 1;
 /**
- * The chance that a boot loads one more broken release, which has no functions, and the upper limits of when and for
- * how long.
+ * A broken release has no functions. After a boot, and after each rollback of such a release, the replica loads one
+ * with the chance `rate`. It does so within `afterUsMax`, and keeps it for up to `forUsMax`.
  */
 const badRelease = { rate: 0.6, afterUsMax: 2_000_000, forUsMax: 400_000 } as const;
 

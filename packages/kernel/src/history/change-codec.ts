@@ -182,7 +182,10 @@ export class ChangeLogReader {
     return new ChangeLogReader(log);
   }
 
-  /** Reads one change. `place` is the part of its key after the log's. Returns false if it cannot come next. */
+  /**
+   * Reads one change from a checkpoint entry. `place` is the entry's key without the log's prefix, and gives the
+   * change's position. Returns false if the entry is malformed or out of order.
+   */
   read(place: string, reader: PackedReader): boolean {
     if (reader.u8() !== tags.list || reader.u32() !== changeItems) return false;
     const op = reader.cell();

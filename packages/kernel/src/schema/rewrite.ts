@@ -48,7 +48,10 @@ export function makeAlteration(
   };
 }
 
-/** The alteration of a table that the edit owns, copied first unless the edit owns that too. */
+/**
+ * Returns the table's alteration in a form that this edit may change in place, which takes a copy on the first call.
+ * `own` must already be this edit's copy of the table.
+ */
 export function ownAlteration({ edit }: Editing, own: TableState): Alteration {
   const { alteration } = own;
   assert(alteration !== null, 'the table is being altered');

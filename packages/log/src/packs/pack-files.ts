@@ -18,8 +18,8 @@ const listingsMax = 16;
 const namesAtOnceMax = 65_536;
 
 /**
- * `owner`: only this process changes the packs. `reader`: a running node may. `checker`: a reader that never uses
- * `readNow`.
+ * How this process uses the packs. An `owner` is the only process that changes them. A `reader` must expect a running
+ * node to change them meanwhile. A `checker` is a reader that never uses `readNow`.
  */
 export type PackRole = 'owner' | 'reader' | 'checker';
 

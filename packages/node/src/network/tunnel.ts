@@ -19,7 +19,10 @@ export function joinSockets(client: Duplex, target: Socket): void {
   target.pipe(client, { end: false });
 }
 
-/** Closes each socket after the other. If the target never answered, the client gets an HTTP error from `explain`. */
+/**
+ * When either socket closes, closes the other. If the target never answered, the client gets an HTTP error from
+ * `explain`.
+ */
 export function closeTogether(client: Duplex, target: Socket, explain: (cause: string) => string): void {
   let cause = 'the connection was closed';
   target.on('error', (error: NodeJS.ErrnoException) => {

@@ -37,7 +37,10 @@ export interface RowList {
 export interface Sink {
   /** The cells that it reads. */
   readonly places: readonly number[];
-  /** Whether all further rows are unwanted. Only a route in the sink's order can end early. */
+  /**
+   * Tells the scan that no further row is needed, as when a page is full. A sink may say so only if the scan visits the
+   * rows in the order of the result.
+   */
   readonly isSatisfied: (() => boolean) | null;
   /** If set, a scan without a filter may add rows to this list instead of calling `take`. */
   readonly list?: RowList | undefined;
