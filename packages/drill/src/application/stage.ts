@@ -31,7 +31,7 @@ export interface ServedModule {
   readonly host?: string | undefined;
   /** Whether the nodes verify the signatures of tokens. */
   readonly verifiesTokens: boolean;
-  /** Gives a tenant the module's tables and cron jobs. Rejects if another release has come into force since. */
+  /** Gives a tenant the module's tables and cron jobs. Rejects if a deploy has replaced the module. */
   install(client: Database, tenantId: number): Promise<void>;
 }
 

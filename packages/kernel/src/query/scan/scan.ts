@@ -38,8 +38,8 @@ export interface Sink {
   /** The cells that it reads. */
   readonly places: readonly number[];
   /**
-   * Tells the scan that no further row is needed, as when a page is full. A sink may say so only if the scan visits the
-   * rows in the order of the result.
+   * Tells the scan that no further row is needed, as when a page is full. Null if the sink needs every row, as when it
+   * must sort rows that the scan visits in another order.
    */
   readonly isSatisfied: (() => boolean) | null;
   /** If set, a scan without a filter may add rows to this list instead of calling `take`. */
