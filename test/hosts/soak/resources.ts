@@ -38,7 +38,9 @@ const hostScript = String.raw`
   echo children $(echo $children | wc -w)
   echo childRssMiB $(rss $children); echo childDescriptors $(descriptors $children)
   echo archiverRssMiB $(rss $archiver); echo archiverDescriptors $(descriptors $archiver)
-  find /var/lib/kimberlite* /tmp /var/tmp -type f -printf '%k %u %f\n' | awk '
+  # Releases share their unchanged files through hard links, so count each inode once.
+  find /var/lib/kimberlite* /tmp /var/tmp -type f -printf '%k %u %D:%i %f\n' | awk '
+    seen[$3]++ { next }
     $2 == "kimberlite-archiver" { n["archiverDiskMiB"] += $1; next }
     { n[/\.wal$/ ? "logMiB" : /\.pack$/ ? "packsMiB" : "otherDiskMiB"] += $1 }
     END { for (kind in n) print kind, n[kind] / 1024 }'`;
