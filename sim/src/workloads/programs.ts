@@ -59,7 +59,7 @@ export interface Program {
 export interface Trace {
   readonly program: Program;
   /**
-   * A random number that each run draws anew. Every value that the run writes depends on it, which tells two runs
+   * A random number that is drawn for each run. Every value that the run writes depends on it, which tells two runs
    * apart.
    */
   readonly salt: number;

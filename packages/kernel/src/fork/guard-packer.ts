@@ -67,7 +67,7 @@ export class GuardPacker {
       where = this.convert(JSON.parse(step.json())[this.root]);
     } catch {
       // The conversion can fail merely because the operands were replaced by their indexes: a typed table refuses a
-      // number for a timestamp, for example. Such a `where` is converted anew for each call.
+      // number for a timestamp, for example. Such a `where` is converted again for each call.
       return false;
     }
     if (where === null || where.shape.arities === null) return false;

@@ -409,7 +409,7 @@ function* aggregateDirectly(
 }
 
 /**
- * Whether all rows of a system table count as examined, because the table is built anew for each query. `$revocations`
+ * Whether all rows of a system table count as examined, because the table is rebuilt for each query. `$revocations`
  * is not built that way, but a query in the log must still count it as released versions did.
  */
 function countsAsBuilt(name: string, { isInLog }: Effort): boolean {

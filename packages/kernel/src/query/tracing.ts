@@ -5,7 +5,7 @@ import type { Effort } from './plan/effort.ts';
 export type QueryTrace = Readonly<Pick<Effort, 'query' | 'route' | 'examined' | 'work'>>;
 
 /**
- * An observer that is told which query, tenant or timer the kernel is working on. It must not read or change any state.
+ * An observer that learns which query, tenant or timer the kernel is working on. It must not read or change any state.
  */
 export interface Tracer {
   queryStarted(trace: QueryTrace): void;

@@ -59,7 +59,7 @@ async function removalSteps({ reached }: Observation): Promise<readonly Step[]> 
 }
 
 // The script that tells the nodes to forget an archive. It runs on a host, because a firewall may block the admin ports
-// for the workstation. It ignores `Unavailable`: a node that is down is told by a later run.
+// for the workstation. It ignores `Unavailable`: a node that is down is notified by a later run.
 const retire = `
 read -r KIMBERLITE_TOKEN; KIMBERLITE_CA=$(mktemp); export KIMBERLITE_TOKEN KIMBERLITE_CA
 trap 'rm -f -- "$KIMBERLITE_CA"' EXIT
