@@ -1,5 +1,6 @@
 import { accessOf, httpsGet } from '../access.ts';
 import type { Lab } from '../lab/lab.ts';
+import { probeOutput } from './heap-probe.ts';
 import type { Report } from './report.ts';
 
 /** The replica whose process is never restarted, because a restart would hide a leak. */
@@ -15,6 +16,8 @@ const processSlack = {
   descriptors: 2,
   childRssMiB: 0,
   childDescriptors: 2,
+  archiverHeapMiB: 0,
+  archiverExternalMiB: 4,
   archiverRssMiB: 0,
   archiverDescriptors: 2,
 };
@@ -38,6 +41,7 @@ const hostScript = String.raw`
   echo children $(echo $children | wc -w)
   echo childRssMiB $(rss $children); echo childDescriptors $(descriptors $children)
   echo archiverRssMiB $(rss $archiver); echo archiverDescriptors $(descriptors $archiver)
+  cat /proc/$archiver/root${probeOutput}
   # Releases share their unchanged files through hard links, so count each inode once.
   find /var/lib/kimberlite* /tmp /var/tmp -type f -printf '%k %u %D:%i %f\n' | awk '
     seen[$3]++ { next }

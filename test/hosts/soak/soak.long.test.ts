@@ -11,6 +11,7 @@ import { repository } from '../../support/files.ts';
 import { accessOf, statusOf } from '../access.ts';
 import { type Lab, labForTest, workstation } from '../lab/lab.ts';
 import { firstUp } from '../production.ts';
+import { installHeapProbe } from './heap-probe.ts';
 import { Ledger } from './ledger.ts';
 import { Report } from './report.ts';
 import { Resources } from './resources.ts';
@@ -45,6 +46,7 @@ async function goLive(report: Report): Promise<Stage & { readonly ledger: Ledger
     lab.startAcme(),
     lab.startBucket(),
     startServices(workstation),
+    ...lab.hosts.map(installHeapProbe),
   ]);
   lab.directory = app.path;
   lab.bin = join(app.path, 'node_modules/.bin/kimberlite');
