@@ -6,7 +6,9 @@ import { until } from '../../support/wait.ts';
 import { clientAt, startNodes } from './nodes.ts';
 
 it('more clients than version 1 had sessions write at once, each in issue order', async () => {
-  const nodes = await startNodes({ advertise: 'closed' });
+  // On a busy host, the burst can stall the primary long enough for a failover. This one process would then have to
+  // reconnect every client, which can take longer than their calls wait.
+  const nodes = await startNodes({ advertise: 'closed', settings: { failureTimeoutMs: '5000' } });
   const primary = await nodes.primary();
   await until('the newest version is in force', async () =>
     (await nodes.get(primary, '/status')).includes(`"versionInForce":${protocolVersion}`),

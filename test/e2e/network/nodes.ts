@@ -34,10 +34,12 @@ interface NodesOptions {
   readonly launcher?: readonly [string, ...string[]];
   /** The name by which nodes dial each other. */
   readonly peerHost?: string;
+  readonly settings?: Record<string, string>;
 }
 
 /** Three ready node processes on the ports of a dev cluster, and a free `front` port for a balancer. */
-export async function startNodes({ advertise, launcher = [process.execPath], peerHost = '127.0.0.1' }: NodesOptions) {
+export async function startNodes(options: NodesOptions) {
+  const { advertise, launcher = [process.execPath], peerHost = '127.0.0.1', settings } = options;
   const directory = directoryForTest();
   const layout = await createLayout(directory, 3, 4);
   const base = layout.basePort;
@@ -51,6 +53,7 @@ export async function startNodes({ advertise, launcher = [process.execPath], pee
       allowedHosts: ['db.test'],
       peerSecret: layout.clusterId,
       checkpointInterval: '64',
+      ...settings,
     }),
   );
   await Promise.all(planned.map(({ config }) => formatNode(config)));
