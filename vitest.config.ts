@@ -86,23 +86,28 @@ const smoke = ['test/e2e/sim/campaign.test.ts', 'test/e2e/watch/live-calls.test.
 const core = 'packages/{base,language,kernel,vsr,log,host}/test/**/*.test.ts';
 const notUnit = [named('slow'), named('long'), named('mock'), named('alone')];
 
+/** The tools around a cluster. On a slow host, `.ci/run` tests them after everything else. */
+const tools = 'test/e2e/{browser,cli,drills,health,install,kubernetes,react,sim}/**/*.test.ts';
+
 const onHosts = 'test/hosts/**/*.test.ts';
+
+const clusters = { maxWorkers: 2, sequence: { groupOrder: 1 } };
 
 /** The tests of `npm test`, `npm run test:rest` and `npm run test:hosts`. */
 const parts = {
   quick: [
     project('unit-core', { include: [core], exclude: notUnit, isolate: false }),
     project('unit', { include: ['packages/*/test/**/*.test.ts'], exclude: [core, ...notUnit], ...shared }),
-    project('smoke', { include: smoke, maxWorkers: 2, sequence: { groupOrder: 1 } }),
+    project('smoke', { include: smoke, ...clusters }),
   ],
   rest: [
     // Clusters of real processes. They come first because they often wait, and `.ci/run` starts other tests beside them.
     project('end-to-end', {
       include: ['test/**/*.test.ts'],
-      exclude: [named('alone'), onHosts, ...smoke],
-      maxWorkers: 2,
-      sequence: { groupOrder: 1 },
+      exclude: [named('alone'), onHosts, tools, ...smoke],
+      ...clusters,
     }),
+    project('tools', { include: [tools], exclude: [named('alone'), ...smoke], ...clusters }),
     // Replacing a module works only on source that Vitest loads itself.
     project('mocking', { include: [named('mock')], sequence: { groupOrder: 2 } }, true),
     project('slow', {
