@@ -53,8 +53,10 @@ test('a node repairs missing packs at once, while it runs and when it starts', a
   const { fixture, cluster, pathOf } = await start(3);
   for (let id = 0; id < 48; id++) expect(await write(fixture, id, id)).toBe(null);
   await cluster.converged();
+  await until('a checkpoint', async () => (await cluster.status(2))?.checkpoint >= 16);
+  // An unfinished pack stays, because a node stops if it loses a file that it is writing.
   const removePacks = (): void => {
-    for (const file of readdirSync(pathOf(2))) if (file.endsWith('.pack')) rmSync(pathOf(2, file), { force: true });
+    for (const file of readdirSync(pathOf(2))) if (file.startsWith('pack-')) rmSync(pathOf(2, file), { force: true });
   };
   const repaired = async (): Promise<void> => {
     await until('segments are fetched', async () => (await cluster.status(2))?.damageRepaired > 0);
