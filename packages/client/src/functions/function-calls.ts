@@ -25,6 +25,11 @@ const optionNames = ['idempotencyKey', 'retryRejected', 'consistency', 'timeoutM
 const ignoredNames = ['client', 'meta', 'mutationKey'];
 /** The most tenants for which a client caches a `FunctionCalls`. A cluster has at most this many. */
 const tenantsMax = 10_000;
+/**
+ * How often an action that was never sent gets another connection. The limit makes a lasting fault, such as a proxy
+ * that refuses the path of actions, fail with its reason instead of a timeout.
+ */
+const actionRedialsMax = 3;
 
 const invalid = (message: string, code: CallFailure['code'] = 'InvalidCommand'): KimberliteError =>
   new KimberliteError({ ...invalidOption(message), code });
@@ -107,15 +112,16 @@ export class FunctionCalls {
       isQuery = this.#kinds.get(name) === true;
       return isQuery ? this.queryBody(name, input, token) : undefined;
     });
+    let redials = 0;
     const act = (read: CallResult): T | Promise<T> => {
       if (!isAction || read.type === 'failure') return end(read);
       if (given.retryRejected) throw invalid('retryRejected: is not an option for an action');
       const request = { tenantId, name, input, token, idempotencyKey: given.idempotencyKey };
       return driver.action(request, given, startedMs).then((result) => {
-        // Resend the action only after a `TenantMoved` with a known outcome, which means that its handler never
-        // started. Another empty read first finds the tenant's new cluster.
-        if (result.type !== 'failure' || result.failure.code !== 'TenantMoved' || result.failure.outcome === 'unknown')
-          return end(result);
+        // An action runs at most once, so resend it only if its handler never started: after `TenantMoved` or
+        // `ConnectFailed` with a known outcome. Another empty read first finds a node that serves the tenant.
+        const code = result.type === 'failure' && result.failure.outcome !== 'unknown' && result.failure.code;
+        if (code !== 'TenantMoved' && (code !== 'ConnectFailed' || ++redials > actionRedialsMax)) return end(result);
         const timeoutMs = Math.max(0, startedMs + (given.timeoutMs ?? driver.callTimeoutMs) - performance.now());
         return driver.query(this.queryBody(null, ''), levelOf(), { ...given, timeoutMs }, tenantId).then(act);
       });
