@@ -42,6 +42,11 @@ const fixedDates = [
   ['test/e2e/functions/deploy.test.ts', '0 0 1 7 *', cronInMonths(6)],
 ] as const;
 
+/** Internal helpers that a release's test imports, and that have moved since. The copy gets their present paths. */
+const movedHelpers = [
+  ['test/e2e/security/callers.test.ts', 'src/runtime/run-caller.ts', 'src/runtime/callers/run-caller.ts'],
+] as const;
+
 const git = (...args: string[]): string[] =>
   execFileSync('git', args, { cwd: repository, encoding: 'utf8', maxBuffer: 2 ** 26 })
     .trimEnd()
@@ -80,9 +85,9 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
   const archive = join(root, 'tests.tar');
   git('archive', '--output', archive, commit, ...replaced);
   execFileSync('tar', ['-xf', archive, '-C', root]);
-  for (const [file, fixed, relative] of fixedDates) {
+  for (const [file, released, present] of [...fixedDates, ...movedHelpers]) {
     const path = join(root, file);
-    if (existsSync(path)) writeFileSync(path, readFileSync(path, 'utf8').replace(fixed, relative));
+    if (existsSync(path)) writeFileSync(path, readFileSync(path, 'utf8').replace(released, present));
   }
 }
 
