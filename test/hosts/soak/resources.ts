@@ -18,9 +18,7 @@ const processSlack = {
   childDescriptors: 2,
   archiverHeapMiB: 0,
   archiverExternalMiB: 4,
-  // An archiver that takes over downloads the open log file, and its resident memory does not return to where it was.
-  // It levels off only after several takeovers of a full file, and two hours of this load do not fill one.
-  archiverRssMiB: 64,
+  archiverRssMiB: 0,
   archiverDescriptors: 2,
 };
 /**
