@@ -34,6 +34,8 @@ interface Node {
 
 interface NodeChanges {
   readonly hello?: Partial<PeerHello>;
+  /** Called whenever the node makes a hello. It returns the view to report. */
+  readonly view?: () => number;
   readonly secret?: string | null;
   readonly queueBytesMax?: number;
   readonly arriving?: (bytes: number) => void;
@@ -78,11 +80,12 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     ...changes.hello,
   };
   const announced: { peerAddress?: string } = {};
+  const problem = () => changes.historyProblem ?? null;
   const network = new PeerNetwork({
     replica: replicaId(replica),
     addresses,
-    hello: () => (changes.opening === true ? null : { ...hello, ...announced }),
-    wipedPeerCheck: changes.history ?? { problem: () => changes.historyProblem ?? null, record: () => {} },
+    hello: () => (changes.opening === true ? null : { ...hello, ...announced, view: changes.view?.() ?? hello.view }),
+    wipedPeerCheck: changes.history ?? { problem, snapshot: () => problem, record: () => {} },
     secret: changes.secret ?? null,
     codec,
     queueBytesMax: changes.queueBytesMax ?? 1_000_000,
@@ -161,6 +164,43 @@ describe('a replica that announces another address than the listed one', () => {
       expect(connected(two, 0)).toBe(false);
     };
     await Promise.all([refusedBy({ historyProblem: 'replaced' }), refusedBy({ secret: 'another' }), cutOff()]);
+  });
+});
+
+describe('a view change during a handshake', () => {
+  const historyAt = (view: number): WipedPeerCheck => {
+    const history = new WipedPeerCheck(null, new RecordingLogger(), 3);
+    for (const replica of [0, 2]) history.record(replica, { incarnation: 0, view });
+    return history;
+  };
+
+  /** Connects a peer that enters view 17 just after making its `nth` hello. The other side learns of that at once. */
+  async function change(replica: number, nth: number, viewAfter: number): Promise<readonly [Node, Node]> {
+    const history = historyAt(16);
+    let hellos = 0;
+    const view = (): number => {
+      hellos += 1;
+      if (hellos === nth) history.record(replica, { incarnation: 0, view: 17 });
+      return hellos <= nth ? 16 : viewAfter;
+    };
+    return replica === 0 ? pair({ view }, { history }) : pair({ history }, { view });
+  }
+
+  // A node makes one hello when the connection opens, and one when the peer's challenge arrives.
+  const moments = [0, 2].flatMap((replica) => [1, 2].map((nth) => ({ replica, nth })));
+
+  it.each(moments)('does not tell healthy replica $replica to empty its directory (hello $nth)', async (moment) => {
+    const [zero, two] = await change(moment.replica, moment.nth, 17);
+    await eventually('connected', () => connected(zero, 2) && connected(two, 0));
+    expect(zero.logger.text() + two.logger.text()).not.toContain('refused');
+    expect((moment.replica === 0 ? two : zero).network.hellos()[moment.replica]?.view).toBe(17);
+  });
+
+  it.each(moments)('still refuses replica $replica if it stays in the old view (hello $nth)', async (moment) => {
+    const both = await change(moment.replica, moment.nth, 16);
+    const text = () => both.map(({ logger }) => logger.text()).join();
+    await eventually('it is refused', () => text().includes('data directory is new or stale (view 16, was view 17)'));
+    expect(text()).not.toContain('connected to a replica');
   });
 });
 

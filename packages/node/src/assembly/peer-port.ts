@@ -37,6 +37,10 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
         node.identity.noteFences();
         return node.wipedPeerCheck.problem(other, their);
       },
+      snapshot: () => {
+        node.identity.noteFences();
+        return node.wipedPeerCheck.snapshot();
+      },
       record: (other, their) => node.wipedPeerCheck.record(other, their),
     },
     secret: peerSecret,

@@ -9,6 +9,7 @@ import type { Upgrade } from '../network/websocket-upgrade.ts';
 import type { HandshakeOptions } from './peer-handshake.ts';
 import { PeerLink, type PeerLinkEnd } from './peer-link.ts';
 import type { PeerNames } from './peer-names.ts';
+import type { WipedPeerCheck } from './wiped-peer-check.ts';
 
 /** A `lasting` connection carries the protocol. A `check` ends after its handshake, and either replica may dial it. */
 export type Purpose = 'lasting' | 'check';
@@ -33,6 +34,7 @@ export interface PeerConnectorOptions extends Pick<HandshakeOptions, 'secret' | 
    * null.
    */
   readonly historyProblem: (hello: PeerHello, purpose: Purpose) => string | null;
+  readonly wipedPeerCheck: Pick<WipedPeerCheck, 'snapshot'>;
   readonly hello: () => PeerHello | null;
   readonly names: PeerNames;
   readonly tls: NodeTls | undefined;
@@ -92,11 +94,13 @@ export class PeerConnector {
     purpose: Purpose,
     listener: LinkListener,
   ): PeerLink {
-    const { secret, codec, queueBytesMax } = this.options;
+    const { secret, codec, queueBytesMax, hello: currentHello, wipedPeerCheck } = this.options;
     const historyProblem = (hello: PeerHello): string | null => this.options.historyProblem(hello, purpose);
+    const earlierProblem = wipedPeerCheck.snapshot();
+    const isOvertaken = (hello: PeerHello): boolean => earlierProblem(hello.replica, hello) === null;
     const isCheck = purpose === 'check';
     const link: PeerLink = new PeerLink(webSocket, {
-      handshake: { ...parties, isCheck, historyProblem, secret, codec },
+      handshake: { ...parties, isCheck, currentHello, historyProblem, isOvertaken, secret, codec },
       queueBytesMax,
       events: {
         accepted: (hello, version, key) => {

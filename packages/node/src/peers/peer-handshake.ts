@@ -45,10 +45,21 @@ export interface HandshakeOptions {
   readonly side: HandshakeSide;
   readonly own: PeerHello;
   /**
+   * Returns this node's hello as it is now, which is sent instead of `own`. The peer compares the view with what it knew
+   * before its challenge, so the hello must be made after the challenge has arrived.
+   */
+  readonly currentHello?: () => PeerHello | null;
+  /**
    * Returns why the peer's hello contradicts its last known incarnation and view, as after a wiped data directory, or
    * null.
    */
   readonly historyProblem: (hello: PeerHello) => string | null;
+  /**
+   * Whether the hello only contradicts what was learned during this handshake. For example, a peer sends a hello in view
+   * 16, moves to view 17, and reports that on another connection, which is read first. Such a peer has lost nothing, and
+   * must not be told to empty its data directory. The handshake ends quietly, and the next one decides.
+   */
+  readonly isOvertaken?: (hello: PeerHello) => boolean;
   /** The replica that was dialled; null for the acceptor. */
   readonly expected: ReplicaId | null;
   /** The connection is an address check, which a lower id may dial too. */
@@ -66,7 +77,7 @@ const refused = (code: PeerRefusalCode, message: string): HandshakeStep => ({
 
 /** One side of one handshake. Never throws on what the other side sends. */
 export class PeerHandshake {
-  private readonly options: HandshakeOptions;
+  private options: HandshakeOptions;
   private readonly nonce: Uint8Array;
   private theirNonce: Uint8Array | null = null;
 
@@ -108,6 +119,7 @@ export class PeerHandshake {
     this.theirNonce = frame.slice(challengeBytes - nonceBytes);
     if (bytesEqual(this.theirNonce, this.nonce))
       return refused('bad-frame', 'the peer echoed the handshake challenge; check the addresses in `replicas`');
+    this.options = { ...this.options, own: this.options.currentHello?.() ?? this.options.own };
     const hello = this.options.codec.encodePeerHello(this.options.own);
     const proof = this.proof(this.options.side, this.nonce, this.theirNonce, hello);
     return { type: 'introduce', frame: concatBytes([proof, hello]) };
@@ -189,11 +201,11 @@ function compareVersions(own: PeerHello, their: PeerHello): string | null {
   return null;
 }
 
-type Comparison = Pick<HandshakeOptions, 'side' | 'own' | 'expected' | 'historyProblem' | 'isCheck'>;
+type Comparison = Pick<HandshakeOptions, 'side' | 'own' | 'expected' | 'historyProblem' | 'isOvertaken' | 'isCheck'>;
 
 /** Returns why two nodes must not exchange protocol messages, or null. */
 export function compareHellos(comparison: Comparison, their: PeerHello): PeerRefusal | null {
-  const { own, historyProblem } = comparison;
+  const { own, historyProblem, isOvertaken } = comparison;
   const no = (code: PeerRefusalCode, message: string): PeerRefusal => ({ code, message });
   const version = compareVersions(own, their);
   if (version !== null) return no('wrong-version', version);
@@ -234,7 +246,9 @@ export function compareHellos(comparison: Comparison, their: PeerHello): PeerRef
   const misplaced = compareReplicas(comparison, their);
   if (misplaced !== null) return misplaced;
   const forgotten = historyProblem(their);
-  return forgotten === null ? null : no('forgotten', forgotten);
+  if (forgotten === null) return null;
+  if (isOvertaken?.(their) === true) return no('stopping', 'the peer history changed during the handshake; retrying');
+  return no('forgotten', forgotten);
 }
 
 function compareReplicas(

@@ -39,7 +39,7 @@ export interface PeerNetworkOptions {
    * then.
    */
   readonly hello: () => PeerHello | null;
-  readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'record'>;
+  readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'snapshot' | 'record'>;
   readonly secret: string | null;
   readonly tls: NodeTls | undefined;
   readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello' | 'encodePeerProfile' | 'decodePeerProfile'>;

@@ -37,6 +37,16 @@ const checksumOf = ({ replicas, founded, began, firstOp }: PeerHistory): string 
   return nodeHasher(encodeUtf8(JSON.stringify(isOld ? replicas : { replicas, founded, began, firstOp })));
 };
 
+function contradiction(before: PeerRecord | null, { incarnation, view }: PeerRecord): string | null {
+  if (before === null || incarnation > before.incarnation) return null;
+  if (incarnation < before.incarnation) {
+    return 'another machine has replaced this replica; keep it stopped, or empty its data directory and run `kimberlite recover`';
+  }
+  if (view >= before.view) return null;
+  // Must fit a 123-byte close reason.
+  return `data directory is new or stale (${formatView(view)}, was ${formatView(before.view)}); empty it and run \`kimberlite recover\``;
+}
+
 /**
  * Detects a peer whose data directory was wiped or rolled back, from each peer's last known incarnation and view. A
  * replica's view never decreases, so one that reports a lower view than before has lost data, and must not rejoin under
@@ -102,15 +112,14 @@ export class WipedPeerCheck {
   }
 
   /** Why a replica that reports this record must be refused, or null. */
-  problem(replica: number, { incarnation, view }: PeerRecord): string | null {
-    const before = this.known[replica] ?? null;
-    if (before === null || incarnation > before.incarnation) return null;
-    if (incarnation < before.incarnation) {
-      return 'another machine has replaced this replica; keep it stopped, or empty its data directory and run `kimberlite recover`';
-    }
-    if (view >= before.view) return null;
-    // Must fit a 123-byte close reason.
-    return `data directory is new or stale (${formatView(view)}, was ${formatView(before.view)}); empty it and run \`kimberlite recover\``;
+  problem(replica: number, reported: PeerRecord): string | null {
+    return contradiction(this.known[replica] ?? null, reported);
+  }
+
+  /** Returns a `problem` that judges by the history as it is now, and ignores what is recorded later. */
+  snapshot(): WipedPeerCheck['problem'] {
+    const known = [...this.known];
+    return (replica, reported) => contradiction(known[replica] ?? null, reported);
   }
 
   record(replica: number, { incarnation, view, firstOp }: PeerRecord): void {
