@@ -47,6 +47,8 @@ export {
   secretsDigest,
   type SecretValues,
 } from './secrets/secrets-file.ts';
+export { startCollection } from './platform/early-collector.ts';
+export { collectYoung } from './platform/process-heap.ts';
 export { replacePrivateFile } from './platform/replace-file.ts';
 export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';

@@ -1,7 +1,8 @@
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { neverAborted } from '../../../packages/backup/src/objects/object-store.ts';
+import { joined, neverAborted } from '../../../packages/backup/src/objects/object-store.ts';
 import { openStore } from '../../../packages/backup/src/objects/location.ts';
 import { isR2, partsOf } from '../../../packages/backup/src/objects/s3-store.ts';
 import { cleanUp } from '../../support/cleanup.ts';
@@ -113,6 +114,39 @@ test('listings of objects and of uploads are followed through their pages', asyn
     ['1', '3'],
     ['1', '3'],
   ]);
+});
+
+test('chunks that a reader keeps stay intact, although every part breaks off once', async () => {
+  const object = randomBytes(17 * 2 ** 20);
+  const requested: number[] = [];
+  const endpoint = await serveHttp((request, response) => {
+    const [start, last] = (request.headers.range?.match(/\d+/g) ?? []).map(Number);
+    const part = object.subarray(start, last + 1);
+    const range = `bytes ${start}-${start + part.length - 1}/${object.length}`;
+    response.writeHead(206, { 'content-length': part.length, 'content-range': range });
+    if (requested.includes(start)) response.end(part);
+    else response.write(part.subarray(0, part.length / 2), () => response.destroy());
+    requested.push(start);
+  });
+  const store = await storeAt(url, awsEnv(endpoint));
+  expect((await joined(store.read('object', neverAborted))).equals(object)).toBe(true);
+  expect(requested.map((start) => start / 2 ** 20)).toEqual([0, 0, 8, 8, 16, 16]);
+});
+
+test.each([
+  { bytes: 0, sizes: [0] },
+  { bytes: 2 ** 23, sizes: [2 ** 23] },
+  { bytes: 2 ** 24 + 1, sizes: [2 ** 23, 2 ** 23, 1] },
+])('the parts of $bytes bytes in uneven chunks hold the content', async ({ bytes, sizes }) => {
+  const content = randomBytes(bytes);
+  const chunks = [];
+  for (let at = 0; at < bytes; at = 3 * at + 7) chunks.push(content.subarray(at, 3 * at + 7));
+  const parts = [];
+  for await (const part of partsOf(chunks)) parts.push({ ...part, bytes: Buffer.from(part.bytes) });
+  expect(parts.map((part) => [part.bytes.length, part.isLast])).toEqual(
+    sizes.map((size, index) => [size, index === sizes.length - 1]),
+  );
+  expect(Buffer.concat(parts.map((part) => part.bytes)).equals(content)).toBe(true);
 });
 
 test.each([9, 100, 1000])(

@@ -4,6 +4,7 @@ import { directoryStore } from './directory-store.ts';
 import { withKeys, withoutKeys } from './encryption.ts';
 import type { BackupKeys } from './key-file.ts';
 import { catalogObject, type ObjectStore, parseObjectName } from './object-store.ts';
+import { withEarlyCollection } from './transfer-garbage.ts';
 
 /** What it takes to open a backup besides its location, which is an absolute path or an `s3://` URL. */
 export interface StoreAccess {
@@ -69,5 +70,5 @@ export async function openStore(
   const store = isUrl(location)
     ? await (await import('./s3-store.ts')).openS3Store(location, parseS3Url(location), access, settings)
     : directoryStore(location);
-  return access.keys === null ? withoutKeys(store) : withKeys(store, access.keys);
+  return withEarlyCollection(access.keys === null ? withoutKeys(store) : await withKeys(store, access.keys));
 }

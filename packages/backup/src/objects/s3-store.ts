@@ -14,12 +14,13 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { fail } from '@kimberlite/tooling';
-import { ByteQueue } from './byte-queue.ts';
 import type { BucketPath, StoreAccess, StoreSettings } from './location.ts';
 import { catalogObject, type Chunks, type ObjectStore, UnreadableObject, type Versioned } from './object-store.ts';
+import { PartBuffer } from './part-buffer.ts';
 import { connectToS3 } from './s3-client.ts';
 import { checkLifecycle } from './s3-lifecycle.ts';
 import { nameOf, type Request, retrying, statusOf } from './s3-requests.ts';
+import { collecting } from './transfer-garbage.ts';
 
 /** The unit of a transfer, which bounds its memory and what a retry repeats. S3's smallest part is 5 MiB. */
 const partBytes = 8_388_608;
@@ -28,6 +29,8 @@ const partBytes = 8_388_608;
  * expected.
  */
 const partsPlanned = 9000;
+/** A part that was read is passed on in chunks of this size, so that later steps hold little at a time. */
+const chunkBytes = 262_144;
 /** How long to try to abort a failed upload. If the store does not answer, `abortWrites` cleans up later. */
 const abortMsMax = 2000;
 
@@ -64,13 +67,24 @@ const unless =
  */
 const isGone = (error: unknown): boolean => nameOf(error) === 'NoSuchKey' || nameOf(error) === 'NoSuchUpload';
 
-/** Reads an object, or `partBytes` of it from `start` on. */
-function get(s3: Bucket, name: string, start: number | null, signal: AbortSignal) {
+/** Stops as soon as `attempt` aborts, because the next attempt fills the same buffer. */
+async function receive(body: Chunks, into: PartBuffer, attempt: AbortSignal): Promise<Uint8Array> {
+  attempt.throwIfAborted();
+  into.clear();
+  for await (const chunk of collecting(body)) {
+    attempt.throwIfAborted();
+    into.append(chunk);
+  }
+  return into.bytes;
+}
+
+/** Reads an object, or `partBytes` of it from `start` on. The bytes that it returns are a view of `into`. */
+function get(s3: Bucket, name: string, start: number | null, signal: AbortSignal, into = new PartBuffer(partBytes)) {
   const range = start === null ? {} : { Range: `bytes=${start}-${start + partBytes - 1}` };
   return s3.request(signal, start === null ? 0 : partBytes, async (options) => {
     try {
       const answer = await s3.client.send(new GetObjectCommand({ ...objectOf(s3, name), ...range }), options);
-      const bytes = (await answer.Body?.transformToByteArray()) ?? new Uint8Array();
+      const bytes = await receive((answer.Body ?? []) as Chunks, into, options.abortSignal);
       if (bytes.length < (answer.ContentLength ?? 0)) throw new Error('the answer broke off');
       const totalBytes = Number(/\/(\d+)$/.exec(answer.ContentRange ?? '')?.[1] ?? bytes.length);
       return { bytes, totalBytes, version: answer.ETag ?? '' };
@@ -83,30 +97,38 @@ function get(s3: Bucket, name: string, start: number | null, signal: AbortSignal
 }
 
 async function* read(s3: Bucket, name: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  const buffer = new PartBuffer(partBytes);
   for (let offset = 0; ; ) {
-    const part = await get(s3, name, offset, signal);
+    const part = await get(s3, name, offset, signal, buffer);
     if (part === null) throw new UnreadableObject(name, 'ENOENT');
-    yield part.bytes;
+    // Yield copies, because a reader may keep them.
+    for (let at = 0; at < part.bytes.length; at += chunkBytes) yield part.bytes.slice(at, at + chunkBytes);
     offset += part.bytes.length;
     if (offset >= part.totalBytes || part.bytes.length === 0) return;
   }
 }
 
-/** Parts of equal size, as Cloudflare R2 requires, and a shorter last one. */
+/**
+ * Parts of equal size, as Cloudflare R2 requires, and a shorter last one. A part is valid until the next is requested.
+ */
 export async function* partsOf(
   content: Chunks,
   bytesAbout = 0,
 ): AsyncGenerator<{ readonly bytes: Uint8Array; readonly isLast: boolean }> {
-  const queue = new ByteQueue();
   const size = partBytes * Math.max(1, Math.ceil(bytesAbout / partsPlanned / partBytes));
+  const part = new PartBuffer(size);
   for await (const chunk of content) {
-    queue.push(chunk);
-    while (queue.length > size) {
-      yield { bytes: queue.peek(size), isLast: false };
-      queue.skip(size);
+    for (let at = 0; at < chunk.length; ) {
+      if (part.length === size) {
+        yield { bytes: part.bytes, isLast: false };
+        part.clear();
+      }
+      const fitting = chunk.subarray(at, at + size - part.length);
+      part.append(fitting);
+      at += fitting.length;
     }
   }
-  yield { bytes: queue.peek(queue.length), isLast: true };
+  yield { bytes: part.bytes, isLast: true };
 }
 
 function abortUpload(s3: Bucket, name: string, UploadId: string | undefined, signal: AbortSignal): Promise<unknown> {

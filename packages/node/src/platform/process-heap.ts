@@ -18,11 +18,19 @@ function isMajor(entry: PerformanceEntry): boolean {
   return 'kind' in detail && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
 
-/** Blocks for a whole major collection. */
-export function collectAtOnce(): void {
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc()');
+let collector: NodeJS.GCFunction | undefined;
+
+function exposedCollector(): NodeJS.GCFunction {
+  if (collector === undefined) setFlagsFromString('--expose-gc');
+  collector ??= runInNewContext('gc') as NodeJS.GCFunction;
+  return collector;
 }
+
+/** Blocks for a whole major collection. */
+export const collectAtOnce = (): void => exposedCollector()();
+
+/** Blocks for a collection of the young generation. */
+export const collectYoung = (): void => exposedCollector()({ type: 'minor' });
 
 /** The V8 heap of this process. */
 export class ProcessHeap implements Heap {
