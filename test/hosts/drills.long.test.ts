@@ -20,6 +20,11 @@ const short = [...cluster, '--rounds', '1', '--rate', '100', '--acknowledged', '
 const application = ['--workload', 'drill.ts', '--users', '2'];
 const allowed = ['--yes', '--allow-outage'];
 const mockPort = '8025';
+/**
+ * After `kill-all`, every node replays its log since the last checkpoint. Five nodes that share two cores can need
+ * minutes for the default interval.
+ */
+const shortReplay = { checkpointInterval: 4096 };
 const slowly = { timeout: 300_000, interval: 1000 };
 
 const listIn = (variable: string): string[] | undefined => process.env[variable]?.split(',').filter(Boolean);
@@ -37,7 +42,7 @@ async function goLive(count: number): Promise<Lab> {
   Object.assign(lab.env, { MOCK_HOST: workstation, MOCK_PORT: mockPort });
   const hosts = lab.hosts.map(({ name }, index) => ({ ssh: name, zone: 'abc'[index % 3] }));
   const site = count === 5 && { domain, acme: { directory: acme.directory, ca: acme.caFile } };
-  const spec = { hosts, ...site, settings: { failureTimeoutMs } };
+  const spec = { hosts, ...site, settings: { failureTimeoutMs, ...(count === 5 && shortReplay) } };
   mkdirSync(join(app.path, 'cluster'));
   writeFileSync(join(app.path, 'cluster/cluster.yaml'), JSON.stringify(spec));
   await lab.kimberlite('cluster', 'up');
