@@ -133,6 +133,23 @@ test('chunks that a reader keeps stay intact, although every part breaks off onc
   expect(requested.map((start) => start / 2 ** 20)).toEqual([0, 0, 8, 8, 16, 16]);
 });
 
+test('an upload that is refused before its body was read is not sent any further', async () => {
+  const partBytes = 2 ** 23;
+  let refused;
+  const endpoint = await serveHttp(async (request, response) => {
+    if (refused === undefined) {
+      refused = request;
+      // Answer in full without ending the response, because ending it would discard the rest of the body.
+      return void response.writeHead(503, { 'content-length': 1 }).write(' ');
+    }
+    await text(request);
+    response.end();
+  });
+  const store = await storeAt(url, awsEnv(endpoint));
+  await store.write('object', [new Uint8Array(partBytes)], neverAborted);
+  await expect(text(refused)).rejects.toThrow('aborted');
+});
+
 test.each([
   { bytes: 0, sizes: [0] },
   { bytes: 2 ** 23, sizes: [2 ** 23] },

@@ -2,8 +2,8 @@
 const growthFactor = 8;
 
 /**
- * Holds one part of a transfer, and is used again for the next. A part lives too long for a quick collection, so a new
- * buffer for each would make a process's memory grow with the size of the objects that it transfers.
+ * Holds one part of a transfer, and is used again for the next. A part outlives collections of the young generation,
+ * so a new buffer for each would make a process's memory grow with the size of the objects that it transfers.
  */
 export class PartBuffer {
   length = 0;

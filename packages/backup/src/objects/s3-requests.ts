@@ -81,6 +81,10 @@ async function within<T>(ms: number, signal: AbortSignal, attempt: Attempt<T>): 
       stop.signal.addEventListener('abort', () => reject(stop.signal.reason));
       attempt({ abortSignal: stop.signal }).then(resolve, reject);
     });
+  } catch (error) {
+    // End the request. A server may refuse an upload before it has read the body, whose buffer is about to be reused.
+    stop.abort(error);
+    throw error;
   } finally {
     clearTimeout(timer);
     signal.removeEventListener('abort', abort);

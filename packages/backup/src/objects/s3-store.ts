@@ -67,7 +67,10 @@ const unless =
  */
 const isGone = (error: unknown): boolean => nameOf(error) === 'NoSuchKey' || nameOf(error) === 'NoSuchUpload';
 
-/** Stops as soon as `attempt` aborts, because the next attempt fills the same buffer. */
+/**
+ * Fills `into` with an answer's body, and returns a view of it. Stops as soon as `attempt` aborts, because the next
+ * attempt fills the same buffer.
+ */
 async function receive(body: Chunks, into: PartBuffer, attempt: AbortSignal): Promise<Uint8Array> {
   attempt.throwIfAborted();
   into.clear();
