@@ -226,6 +226,8 @@ export const features = {
   'postponed-due-work': 6,
   /** While the heap is full, a mutation still runs, and is refused only if it turns out to add data. */
   'full-heap-calls': 6,
+  /** A replica makes its hello after the peer's challenge has arrived, instead of before it connects. */
+  'current-hellos': 6,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

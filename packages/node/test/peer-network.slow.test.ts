@@ -186,8 +186,14 @@ describe('a view change during a handshake', () => {
     return replica === 0 ? pair({ view }, { history }) : pair({ history }, { view });
   }
 
-  // A node makes one hello when the connection opens, and one when the peer's challenge arrives.
-  const moments = [0, 2].flatMap((replica) => [1, 2].map((nth) => ({ replica, nth })));
+  // A node makes a hello for each connection that it opens, and another when the peer's challenge arrives. Replica 2
+  // dials two peers, so its third hello is the one that is sent.
+  const moments = [
+    { replica: 0, nth: 1 },
+    { replica: 0, nth: 2 },
+    { replica: 2, nth: 1 },
+    { replica: 2, nth: 3 },
+  ];
 
   it.each(moments)('does not tell healthy replica $replica to empty its directory (hello $nth)', async (moment) => {
     const [zero, two] = await change(moment.replica, moment.nth, 17);
@@ -201,6 +207,18 @@ describe('a view change during a handshake', () => {
     const text = () => both.map(({ logger }) => logger.text()).join();
     await eventually('it is refused', () => text().includes('data directory is new or stale (view 16, was view 17)'));
     expect(text()).not.toContain('connected to a replica');
+  });
+
+  it.each([
+    { viewAfter: 17, logged: 'connected to a replica', absent: 'refused' },
+    { viewAfter: 16, logged: 'data directory is new or stale', absent: 'connected to a replica' },
+  ])('judges an older release by its second handshake (view $viewAfter)', async ({ viewAfter, logged, absent }) => {
+    const history = historyAt(17);
+    const handshakes = vi.spyOn(history, 'snapshot').mock.calls;
+    const view = (): number => (handshakes.length < 2 ? 16 : viewAfter);
+    const [zero] = await pair({ history }, { view, hello: { protocolVersion: 5 } });
+    await eventually(logged, () => zero.logger.text().includes(logged));
+    expect(zero.logger.text()).not.toContain(absent);
   });
 });
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import type { ReplicaId } from '@kimberlite/base';
+import { isInForce, type ReplicaId } from '@kimberlite/base';
 import type { PeerHello } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { NodeTls } from '../security/node-tls.ts';
@@ -46,6 +46,8 @@ export class PeerConnector {
   private readonly options: PeerConnectorOptions;
   private readonly sockets = new WebSocketServer(serverSocketOptions);
   private readonly handshaking = new Set<PeerLink>();
+  /** The peers of older releases whose last hello contradicted the peer history. */
+  private readonly doubted = new Set<ReplicaId>();
   private closed = false;
 
   constructor(options: PeerConnectorOptions) {
@@ -88,6 +90,16 @@ export class PeerConnector {
     for (const link of this.handshaking) link.terminate();
   }
 
+  /**
+   * An older release makes its hello before it connects, so the hello may be older than anything that this node knew
+   * at its challenge. Such a peer gets one more handshake before it is refused.
+   */
+  private grantsRetry({ replica, protocolVersion }: PeerHello): boolean {
+    if (isInForce('current-hellos', protocolVersion) || this.doubted.has(replica)) return false;
+    this.doubted.add(replica);
+    return true;
+  }
+
   private makeLink(
     webSocket: WebSocket,
     parties: Pick<HandshakeOptions, 'side' | 'own' | 'expected'>,
@@ -97,13 +109,15 @@ export class PeerConnector {
     const { secret, codec, queueBytesMax, hello: currentHello, wipedPeerCheck } = this.options;
     const historyProblem = (hello: PeerHello): string | null => this.options.historyProblem(hello, purpose);
     const earlierProblem = wipedPeerCheck.snapshot();
-    const isOvertaken = (hello: PeerHello): boolean => earlierProblem(hello.replica, hello) === null;
+    const isOvertaken = (hello: PeerHello): boolean =>
+      earlierProblem(hello.replica, hello) === null || this.grantsRetry(hello);
     const isCheck = purpose === 'check';
     const link: PeerLink = new PeerLink(webSocket, {
       handshake: { ...parties, isCheck, currentHello, historyProblem, isOvertaken, secret, codec },
       queueBytesMax,
       events: {
         accepted: (hello, version, key) => {
+          this.doubted.delete(hello.replica);
           if (isCheck) link.refuse({ code: 'stopping', message: 'the address check is complete' });
           else this.handshaking.delete(link);
           listener.accepted(link, hello, version, key);

@@ -55,9 +55,9 @@ export interface HandshakeOptions {
    */
   readonly historyProblem: (hello: PeerHello) => string | null;
   /**
-   * Whether the hello only contradicts what was learned during this handshake. For example, a peer sends a hello in view
-   * 16, moves to view 17, and reports that on another connection, which is read first. Such a peer has lost nothing, and
-   * must not be told to empty its data directory. The handshake ends quietly, and the next one decides.
+   * Whether the hello may be older than the report that it contradicts. For example, a peer sends a hello in view 16,
+   * moves to view 17, and reports that on another connection, which is read first. That peer has lost nothing, so the
+   * log must not advise emptying its data directory. The handshake ends quietly, and the next one decides.
    */
   readonly isOvertaken?: (hello: PeerHello) => boolean;
   /** The replica that was dialled; null for the acceptor. */
