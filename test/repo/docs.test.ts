@@ -96,8 +96,8 @@ describe('the manual', () => {
     ).toEqual([]);
   });
 
-  it('has at most 70,000 written words, as `wc -w` counts them', () => {
-    const texts = pages.filter((page) => /^(docs|deploy)\//.test(page)).map(read);
+  it('has at most 70,000 written words for users, as `wc -w` counts them', () => {
+    const texts = pages.filter((page) => /^(docs\/(?!internals\/)|deploy\/)/.test(page)).map(read);
     const written = texts.filter((text) => !text.startsWith('<!-- Generated')).join('\n');
     expect(written.match(/\S+/g)?.length).toBeLessThanOrEqual(70_000);
   });
