@@ -1,4 +1,4 @@
-# The image that deploy/docker/Dockerfile builds, of release 0.3.0 or later, such as registry.example.com/kimberlite:0.6.0.
+# The image that deploy/docker/Dockerfile builds, of release 0.3.0 or later, such as registry.example.com/kimberlite:0.7.0.
 image: ""
 imagePullSecrets: []
 

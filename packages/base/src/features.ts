@@ -228,6 +228,13 @@ export const features = {
   'full-heap-calls': 6,
   /** A replica makes its hello after the peer's challenge has arrived, instead of before it connects. */
   'current-hellos': 6,
+  /**
+   * An idempotency key stays until the window's number of newer keys has arrived. Older keys of quiet callers are kept
+   * in addition.
+   */
+  'whole-windows': 7,
+  /** A checkpoint is also due when replaying the ops since the last one would take too much work. */
+  'bounded-replay': 7,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

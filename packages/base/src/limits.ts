@@ -7,7 +7,7 @@ import { assert } from './assert.ts';
  * The newest version of frames, prepares and state that this release supports. Raise it when any of them changes
  * meaning. `features.ts` lists the changes in each version.
  */
-export const protocolVersion = 6;
+export const protocolVersion = 7;
 
 /**
  * The oldest version that this release supports. Nodes are upgraded one at a time, so the range must overlap that of

@@ -31,6 +31,7 @@ export const releaseOfVersion: Readonly<Record<number, string>> = {
   4: '0.4.0',
   5: '0.5.0',
   6: '0.6.0',
+  7: '0.7.0',
 };
 
 /** Formats a range for messages. */

@@ -2,7 +2,7 @@
 // edition, and one that names none behaves as in release 0.5.0.
 
 /** The editions, oldest first. Each includes the changes of those before it. */
-const editions = ['0.6'] as const;
+const editions = ['0.6', '0.7'] as const;
 
 /** A set of defaults, named after the release that introduced it. */
 export type Edition = (typeof editions)[number];

@@ -22,7 +22,7 @@ it('keeps the edition in a copy, but not in a module that includes the functions
   expect(editionHas(defineFunctions({ ...app }), 'retried-timers')).toBe(false);
 });
 
-it.each(['0.7', 0.6, ''])('refuses the edition %j', (edition) => {
+it.each(['0.99', 0.6, ''])('refuses the edition %j', (edition) => {
   const message = `the edition ${JSON.stringify(edition)} is unknown; use "0.6"`;
   expect(() => defineFunctions(functions, { edition })).toThrow(message);
   expect(problemOfFunctions({ ...functions, [Symbol.for('kimberlite.edition')]: edition })).toContain(message);
@@ -38,7 +38,7 @@ it("has the changes of the manual's table", () => {
 it.each([{ editon: '0.6' }, { version: 0.6 }, { edition: '0.6', paced: true }, '0.6'])(
   'refuses the options %j',
   (options) => {
-    expect(() => defineFunctions(functions, options)).toThrow("write { edition: '0.6' }");
+    expect(() => defineFunctions(functions, options)).toThrow("write { edition: '0.7' }");
   },
 );
 

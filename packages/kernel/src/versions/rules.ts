@@ -46,6 +46,8 @@ function rulesOf(version: number) {
     reportsFullHeap: since('full-heap-calls'),
     signsOutWhenFull: since('full-sign-outs'),
     hasStableRunIds: since('stable-run-ids'),
+    // Protocol 7
+    keepsWholeWindow: since('whole-windows'),
   });
 }
 

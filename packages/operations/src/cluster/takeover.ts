@@ -22,7 +22,7 @@ import { onlyBuild, writePins } from './upgrade.ts';
 const { unit, user, configDirectory } = layout.node;
 
 /** The releases that can be taken over, and the newest protocol version of each. */
-const protocols: Readonly<Record<string, number>> = { '0.5': 5, '0.6': 6 };
+const protocols: Readonly<Record<string, number>> = { '0.5': 5, '0.6': 6, '0.7': 7 };
 
 /** A node's identity, addresses and credentials stay in its node-N.yaml, where `member` and `rotate` look for them. */
 const ownKeys =
@@ -68,7 +68,7 @@ async function pinRunningBuild({ directory }: Draft, nodes: readonly ManualNode[
     throw refusal(`its nodes run ${[...versions].join(' and ')}`, 'Finish or undo that upgrade first.');
   const protocol = protocols[version.split('.', 2).join('.')];
   if (protocol === undefined) {
-    const known = Object.keys(protocols).join(' and ');
+    const known = Object.keys(protocols).join(', ');
     throw refusal(`it runs ${version}, and this command knows ${known}`, 'Upgrade the older of the two by hand first.');
   }
   writePins(directory, { ...onlyBuild({ id: adoptedId(version), protocol }), archiver: ownBuild().id });
