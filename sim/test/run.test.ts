@@ -1,3 +1,4 @@
+import { protocolVersion } from '@kimberlite/base';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { drawUpgradePath, Releases } from '../src/environment/releases.ts';
 import { Scheduler } from '../src/environment/scheduler.ts';
@@ -75,14 +76,12 @@ test('a log that was upgraded to a newer protocol version replays as the newest 
   expect(runSeed(1, { nodes: 1, seconds: 1, faults: ['upgrade'] }, platformHasher).failure).toBeNull();
 });
 
+const olderVersions = Array.from({ length: protocolVersion - 1 }, (_, i) => i + 1);
+
 test.each([
-  { startVersion: 1, upgradesVia: [], inForce: [1, 6] },
-  { startVersion: 2, upgradesVia: [], inForce: [1, 2, 6] },
-  { startVersion: 3, upgradesVia: [], inForce: [1, 3, 6] },
-  { startVersion: 4, upgradesVia: [], inForce: [1, 4, 6] },
-  { startVersion: 5, upgradesVia: [], inForce: [1, 5, 6] },
-  { startVersion: 1, upgradesVia: [2], inForce: [1, 2, 6] },
-])('a cluster at version $startVersion is upgraded under load via $upgradesVia', ({ inForce, ...path }) => {
+  ...olderVersions.map((startVersion) => ({ startVersion, upgradesVia: [] })),
+  { startVersion: 1, upgradesVia: [2] },
+])('a cluster at version $startVersion is upgraded under load via $upgradesVia', (path) => {
   const upgrades = Array.from(
     { length: 3 * (1 + path.upgradesVia.length) },
     (_, i) => ({ kind: 'upgrade', atUs: 400_000 * (i + 1), replica: i % 3, forUs: 50_000 }) as const,
@@ -97,15 +96,15 @@ test.each([
     return compareInForce.call(this, replica);
   });
   expect(runSeed(1, { nodes: 3, faults: ['upgrade'], seconds: 3, script, ...path }, platformHasher).failure).toBeNull();
-  expect([...seen]).toEqual(inForce);
+  expect([...seen]).toEqual([...new Set([1, path.startVersion, ...path.upgradesVia, protocolVersion])]);
 });
 
 test('the seed chooses among all upgrade paths', () => {
-  const paths = Array.from({ length: 1000 }, (_, seed) =>
+  const paths = Array.from({ length: 32 * 2 ** protocolVersion }, (_, seed) =>
     drawUpgradePath(new Scheduler(seed).random('releases')).join(),
   );
   const all: string[] = [];
-  for (const version of ['1', '2', '3', '4', '5']) all.push(version, ...all.map((path) => `${path},${version}`));
+  for (const version of olderVersions.map(String)) all.push(version, ...all.map((path) => `${path},${version}`));
   expect(new Set(paths)).toEqual(new Set(all));
 });
 

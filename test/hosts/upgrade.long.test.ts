@@ -1,5 +1,6 @@
 import { appendFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { protocolVersion } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { buildAt, ownBuild } from '../../packages/operations/dist/hosts/own-build.js';
 import { accessOf, caughtUp, failureTimeoutMs, httpsGet, statusOf } from './access.ts';
@@ -107,7 +108,7 @@ test('a cluster of 0.5.0 is taken over, upgraded, rolled back, upgraded and conf
   await first.run(`sed -i '/^ExecStart/s|/opt/[^ ]*|/usr/local/bin/kimberlite|' /etc/systemd/system/kimberlite-archiver.service
     systemctl daemon-reload; systemctl restart kimberlite-archiver`);
   await load.planned('confirm', () => up(lab, '--confirm-upgrade'));
-  await expectState(version, 6);
+  await expectState(version, protocolVersion);
   expect.soft(await third.run('cd /opt/kimberlite-builds; echo */')).toBe(`${id}/\n`);
   expect.soft(await second.run('systemctl show --property=Environment kimberlite')).toContain('MINE=1');
 

@@ -9,6 +9,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { protocolVersion } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
 import { loadConfig, startNode } from '@kimberlite/node';
 import { expect, it } from 'vitest';
@@ -342,7 +343,7 @@ it('a restore to before protocol 5 keeps later sign-outs, unless the version is 
 
   const restored = await restoreOne(space, node.config.dataDir, ...at);
   await serve(restored.node);
-  await untilVersion(restored.node, 6);
+  await untilVersion(restored.node, protocolVersion);
   const { rows } = await (await clientOf([restored.node])).query({ tenantId: 1, table: '$signOuts' });
   expect(rows).toMatchObject([{ name: 'ended' }]);
 });

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
-import { clientId, clusterId } from '@kimberlite/base';
+import { clientId, clusterId, protocolVersion } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
 import { waitFor } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -90,9 +90,15 @@ describe('web pages', () => {
 
 describe('a node closes the connection of a client', () => {
   const hello = { type: 'hello', protocolVersion: 1, client: clientId('1'.repeat(32)), cluster: null } as const;
+  const newer = protocolVersion + 1;
   test.each([
     ['of another cluster', { ...hello, cluster: clusterId('f'.repeat(32)) }, 'wrong-cluster', /check the endpoints/],
-    ['of another version', { ...hello, protocolVersion: 7 }, 'wrong-version', /version 7: use an older client/],
+    [
+      'of another version',
+      { ...hello, protocolVersion: newer },
+      'wrong-version',
+      `version ${newer}: use an older client`,
+    ],
   ] as const)('%s', async (_name, greeting, code, text) => {
     const client = await RawClient.open(`ws://127.0.0.1:${ports().client}`);
     client.send([greeting]);

@@ -214,12 +214,18 @@ const strangers = (cluster) => {
     [
       'another protocol version',
       4001,
-      (r) => [challenge(r), introduction(says({ protocolVersion: 9, protocolVersionOldest: 8 }))],
+      (r) => [
+        challenge(r),
+        introduction(says({ protocolVersion: protocolVersion + 2, protocolVersionOldest: protocolVersion + 1 })),
+      ],
     ],
     [
       'a frame of another version',
       4001,
-      (r) => [challenge(r), introduction(seal(says({}).slice(16), { kind: kinds.peerHello, version: 7 }))],
+      (r) => [
+        challenge(r),
+        introduction(seal(says({}).slice(16), { kind: kinds.peerHello, version: protocolVersion + 1 })),
+      ],
     ],
     ['a damaged hello', [4006, 4001], (r) => [challenge(r), introduction(flipBits(r, says({}), 1))]],
     [
