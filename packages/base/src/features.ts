@@ -235,6 +235,13 @@ export const features = {
   'whole-windows': 7,
   /** A checkpoint is also due when replaying the ops since the last one would take too much work. */
   'bounded-replay': 7,
+  /**
+   * Without an edition, a timer whose mutation rejects does not count as failed. Neither it nor a timer that its
+   * precondition stops fills a quota with its input.
+   */
+  'declined-timers': 7,
+  /** Actions with derived run ids are queued in the order of their starts. */
+  'ordered-starts': 7,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

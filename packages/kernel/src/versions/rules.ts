@@ -48,6 +48,8 @@ function rulesOf(version: number) {
     hasStableRunIds: since('stable-run-ids'),
     // Protocol 7
     keepsWholeWindow: since('whole-windows'),
+    declinesRejectedTimers: since('declined-timers'),
+    ordersDerivedStarts: since('ordered-starts'),
   });
 }
 
