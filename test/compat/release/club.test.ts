@@ -5,7 +5,9 @@ import { createCluster } from '../../support/cluster.ts';
 import { directoryForTest } from '../../support/files.ts';
 import { currentBuild } from './build.ts';
 import { Club, clubRecordedAtMs, clubSettings, type Members } from './club.ts';
+import { expectDues } from './dues.ts';
 import { Fixtures, unpackDirectory } from './fixtures.ts';
+import { LeasedArchive } from './leased-archive.ts';
 import { clockFrom, start } from './released-node.ts';
 import { releases } from './releases.ts';
 
@@ -14,17 +16,17 @@ const openedAtMs = clubRecordedAtMs + 20 * 60_000;
 
 describe.each(releases.filter(({ protocol }) => protocol >= 5))('the application that $name deployed', (release) => {
   const fixtures = new Fixtures(release);
-  const { publicKey, groups } = JSON.parse(fixtures.text('club-logins.txt'));
+  const { groups, dues, ...keys } = JSON.parse(fixtures.text('club-logins.txt'));
 
   async function open(copy: 'directory' | 'archive'): Promise<Club> {
     const [directory, env] = [directoryForTest(), clockFrom(openedAtMs)];
     const settings = {
-      ...clubSettings(currentBuild, directory, publicKey),
+      ...clubSettings(currentBuild, directory, keys),
       ...(copy === 'directory' && { clusterId: fixtures.clusterId }),
     };
     const node = await createCluster({ nodes: 1, directory, settings, environment: () => env });
     onTestFinished(node.destroy);
-    const club = new Club(node, directory, env);
+    const club = new Club(release, node, directory, env);
     const { dataDir, config } = node.member(0);
     const path = copy === 'directory' ? dataDir : join(directory, copy);
     rmSync(dataDir, { recursive: true });
@@ -43,8 +45,17 @@ describe.each(releases.filter(({ protocol }) => protocol >= 5))('the application
     for (const [group, members] of Object.entries<Members>(groups)) await club.expectMembers(group, members);
   }
 
+  /** What the application has from protocol version 6. It comes first, because later sign-ins fill the window. */
+  async function expectEditionData(club: Club): Promise<void> {
+    if (!club.hasEdition) return;
+    await club.expectRevision(2);
+    await club.expectWithdrawn();
+    await expectDues(club, groups, dues);
+  }
+
   test('its data directory keeps releases, accounts and sign-outs, also through a rollback and a deploy', async () => {
     const club = await open('directory');
+    await expectEditionData(club);
     await expectServing(club, 2);
     await club.cli(currentBuild, ['deploy', '--rollback', ...club.cluster.flags]);
     await club.expectRevision(1);
@@ -52,5 +63,26 @@ describe.each(releases.filter(({ protocol }) => protocol >= 5))('the application
     await expectServing(club, 3);
   }, 300_000);
 
-  test('its archive restores them', async () => expectServing(await open('archive'), 2), 300_000);
+  test('its archive restores them', async () => {
+    const club = await open('archive');
+    await expectEditionData(club);
+    await expectServing(club, 2);
+  }, 300_000);
+
+  test.runIf(release.protocol >= 6)(
+    'a standby takes the lease from its killed archiver, and continues the archive',
+    async () => {
+      const club = await open('directory');
+      unpackDirectory(fixtures.text('club-bucket.txt'), join(club.directory, 'bucket'));
+      const archive = await LeasedArchive.serve(club, fixtures);
+      const standby = archive.follow(currentBuild, 'current');
+      await standby.prints('standing by for released');
+      await standby.prints('following');
+      await club.enter('sign-up', 'later');
+      const report = JSON.parse(await archive.verifyCurrent(currentBuild));
+      expect(report).toMatchObject({ ok: true, gaps: [] });
+      expect(report.position).toBeGreaterThan(JSON.parse(fixtures.text('club-archive-verify.txt')).position);
+    },
+    300_000,
+  );
 });

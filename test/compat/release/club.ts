@@ -3,31 +3,39 @@ import { dirname, join } from 'node:path';
 import { generateSigningKey } from '@kimberlite/auth';
 import type { ProcessCluster } from '@kimberlite/drill';
 import { expect } from 'vitest';
-import { cli } from '../../support/cli.ts';
+import { type CliOptions, cli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';
 import type { Build } from './build.ts';
+import { duesFunctions, duesTable } from './dues.ts';
+import type { Release } from './releases.ts';
 
 // An application with what protocol version 5 added: it is deployed with its site, has accounts, and revokes their
-// tokens. Its behaviour is part of the fixtures: do not change it.
+// tokens. From version 6 it names the edition 0.6, and has the functions of `dues.ts`. Its behaviour is part of the
+// fixtures: do not change it.
 
-const filesOf = (revision: number): Record<string, string> => ({
+/** A name with a content hash, so that the file outlives its release in the edition too. */
+const assetOf = (revision: number): string => `assets/page${revision}-B3xK_9aZ.js`;
+
+const filesOf = (revision: number, hasEdition: boolean): Record<string, string> => ({
   'package.json': '{"type":"module"}',
   'node_modules/label/index.js': "export default 'code ';",
   'web/dist/index.html': `page ${revision}`,
   [`web/dist/${revision}.js`]: `script ${revision}`,
+  ...(hasEdition && { [`web/dist/${assetOf(revision)}`]: `script ${revision}` }),
   'server/app.ts': `
     import { defineAuth } from 'kimberlite/better-auth';
-    import { defineCrons, defineFunctions, mutation, query, route, z } from 'kimberlite/functions';
+    import { defineCrons, defineFunctions, defineTable, mutation, query, reject, route, z } from 'kimberlite/functions';
     import label from 'label';
     const auth = defineAuth({ emailAndPassword: { enabled: true }, rateLimit: { enabled: false } });
-    export const tables = auth.tables;
+    export const tables = ${hasEdition ? `{ ...auth.tables, dues: ${duesTable} }` : 'auth.tables'};
     const app = defineFunctions({
       ...auth.functions,
       name: query(z.object({}), ({ tx, caller }) => tx.table(tables.user).get({ id: caller.id }).name),
       leave: mutation(z.object({}), ({ tx, caller }) => tx.revokeTokens({ subject: caller.id })),
       sweep: mutation(z.object({}), () => {}, { role: 'timer' }),
       revision: route('GET /revision', () => new Response(label + ${revision}), { public: true }),
-    });
+      ${hasEdition ? duesFunctions : ''}
+    }${hasEdition ? ", { edition: '0.6' }" : ''});
     export default app;
     export const crons = defineCrons(app, { sweep${revision}: { cron: '0 0 29 2 *', mutation: 'sweep', input: {} } });`,
 });
@@ -42,34 +50,41 @@ export interface Login {
 export type Members = Readonly<Record<'active' | 'signedOut' | 'revoked', Login>>;
 
 /**
- * Installs `build` as a package, writes a signing key, and returns the nodes' settings. They also accept tokens of the
- * key `trusted`.
+ * Installs `build` as a package, writes a signing key, and returns the nodes' settings. They also accept the tokens
+ * of a recording, and sign with its private key if it has one.
  */
-export function clubSettings(build: Build, directory: string, trusted = '') {
-  const { privateKey, publicKey } = generateSigningKey();
+export function clubSettings(
+  build: Build,
+  directory: string,
+  recorded: { publicKey?: string; privateKey?: string } = {},
+) {
+  const generated = generateSigningKey();
+  const privateKey = recorded.privateKey ?? generated.privateKey;
   const [authSigningKey, authKeys] = [join(directory, 'signing-key.pem'), join(directory, 'auth-keys.pem')];
   // A release finds its external packages above the data directory.
   mkdirSync(join(directory, 'node_modules'), { recursive: true });
   symlinkSync(build.root, join(directory, 'node_modules/kimberlite'));
   writeFileSync(authSigningKey, privateKey, { mode: 0o600 });
-  writeFileSync(authKeys, publicKey + trusted);
+  writeFileSync(authKeys, generated.publicKey + (recorded.publicKey ?? ''));
   return { authSigningKey, authKeys, deploys: 'allow', publicTenants: [1] };
 }
 
 /** Acts as the operator and the users of the application, on nodes with the `clubSettings` of `directory`. */
 export class Club {
   readonly cluster: ProcessCluster;
-  private readonly directory: string;
-  private readonly env: Record<string, string>;
+  readonly directory: string;
+  readonly env: Record<string, string>;
+  readonly hasEdition: boolean;
 
-  constructor(cluster: ProcessCluster, directory: string, env: Record<string, string> = {}) {
+  constructor({ protocol }: Release, cluster: ProcessCluster, directory: string, env: Record<string, string> = {}) {
+    this.hasEdition = protocol >= 6;
     this.cluster = cluster;
     this.directory = directory;
     this.env = env;
   }
 
-  async cli({ bin }: Build, args: readonly string[], cwd = this.directory): Promise<string> {
-    const { code, out, err } = await cli(args, { bin, cwd, env: this.env });
+  async cli({ bin }: Build, args: readonly string[], options: CliOptions = {}): Promise<string> {
+    const { code, out, err } = await cli(args, { bin, cwd: this.directory, env: this.env, ...options });
     expect(code, out + err).toBe(0);
     return out;
   }
@@ -90,12 +105,12 @@ export class Club {
   /** Deploys from a project in which `build` is installed. */
   async deploy(build: Build, revision: number, ...flags: string[]): Promise<void> {
     const project = join(this.directory, `revision-${revision}`);
-    for (const [name, text] of Object.entries(filesOf(revision))) {
+    for (const [name, text] of Object.entries(filesOf(revision, this.hasEdition))) {
       mkdirSync(dirname(join(project, name)), { recursive: true });
       writeFileSync(join(project, name), text);
     }
     symlinkSync(build.root, join(project, 'node_modules/kimberlite'));
-    await this.cli(build, ['deploy', ...this.cluster.flags, ...flags], project);
+    await this.cli(build, ['deploy', ...this.cluster.flags, ...flags], { cwd: project });
   }
 
   /** Sends a POST if there is a body, and otherwise a GET. */
@@ -143,8 +158,14 @@ export class Club {
         async () => (await textOf('/revision').catch(String)) === `code ${revision}`,
         120_000,
       );
-      expect([await textOf('/'), await textOf('/1.js')]).toEqual([`page ${revision}`, 'script 1']);
+      const script = await textOf(this.hasEdition ? `/${assetOf(1)}` : '/1.js');
+      expect([await textOf('/'), script]).toEqual([`page ${revision}`, 'script 1']);
     }
+  }
+
+  /** The operator has withdrawn the files of revision 0, and the edition the unhashed file of revision 1. */
+  async expectWithdrawn(): Promise<void> {
+    for (const path of [`/${assetOf(0)}`, '/1.js']) expect((await this.request(path)).status, path).toBe(404);
   }
 
   private async tokenOf(cookie: string): Promise<unknown> {

@@ -322,6 +322,91 @@ const casesFromVersion5: typeof cases = {
   ],
 };
 
+/** A request with keyed writes, which a caller with a token sends. */
+const keysOf = (subject: string, count: number, from = 0) => ({
+  subject,
+  commands: many(count, (i) => ({ ...insert(from + i), type: 'Upsert', idempotencyId: `${subject} ${from + i}` })),
+});
+const timers = { type: 'Query', query: { tenantId: 1, table: '$timers' } };
+const hold = (held: boolean) => ({ type: 'HoldWork', tenantId: 1, held });
+const onTimer = (type: string, id: number, rest: object = {}) => ({ type, tenantId: 1, timer: `t${id}`, ...rest });
+const carry = (members: object) => ({
+  type: 'CarryOver',
+  tenantId: 1,
+  lastIds: [],
+  signOuts: [],
+  revocations: [],
+  ...members,
+});
+
+const casesFromVersion6: typeof cases = {
+  'key shares under floods': [
+    quota({ idempotencyWindow: 40 }),
+    keysOf('ada', 3),
+    keysOf('eve', 100),
+    keysOf('bob', 30),
+    keysOf('eve', 100, 100),
+    keysOf('ada', 3),
+    keysOf('bob', 30),
+    insert(-1),
+  ],
+  'key shares of many callers': [
+    quota({ idempotencyWindow: 32 }),
+    ...many(40, (i) => keysOf(`caller ${i}`, 1)),
+    keysOf('eve', 20),
+    keysOf('eve', 20),
+    insert(-1),
+  ],
+  'failed timers that are retried and skipped': [
+    ...many(3, insert),
+    ...many(3, (i) => timer(i, part(i))),
+    wait(1100),
+    deleteFirst,
+    onTimer('RetryTimer', 0),
+    onTimer('SkipTimer', 1, { dueAt: 1_001_000 }),
+    wait(1100),
+    timers,
+  ],
+  'failures that the edition retries': [
+    ...many(2, (i) => callTimer(i)),
+    {
+      ...wait(1500),
+      runs: ['FunctionFailed', 'FunctionRejected'].map((failure, i) => ({
+        ...timerRun(i, failing(failure)),
+        retriesFailure: true,
+      })),
+    },
+    timers,
+  ],
+  'held work': [expiring(0), timer(1, part(1)), action(0), hold(true), ...waits(2, 1100), insert(0), insert(1)],
+  'work after a hold': [timer(1, part(1)), hold(true), wait(1100), hold(false), wait(1100), insert(1)],
+  'postponed due work': [
+    ...many(2, (i) => timer(i, part(i), { afterMs: 1 })),
+    { issued: { type: 'TimerFired', postponesFirst: true } },
+    wait(1),
+    timers,
+  ],
+  'ids that are carried over': [
+    carry({ lastIds: [['later', 7]], signOuts: [['subject', 'ada', 1, null]] }),
+    carry({ lastIds: [['later', 3]], revocations: [['tokenId', 'lost', 1, 8e15]] }),
+    { ...table('later'), columns: { ...columns, id: { type: 'int', generated: 'id' } } },
+    { type: 'Insert', tenantId: 1, table: 'later', row: { n: 1 }, returning: true },
+  ],
+  'background purge': [withText, documents(3000), alter({ drop: ['text'] }), alter({ purge: true })],
+  'sign-out that frees its space': [
+    rows(100),
+    quota({ quotaBytes: 1 }),
+    {
+      type: 'Transaction',
+      tenantId: 1,
+      commands: [
+        { type: 'DeleteWhere', table: 't', where: {} },
+        { type: 'SignOut', subject: 'ada' },
+      ],
+    },
+  ],
+};
+
 const commandsPerRequest = 512;
 
 function runCase(build: Build, version: number, steps: readonly object[]): Omit<Entry, 'name'> {
@@ -331,12 +416,14 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
   let op = 0;
   let timestamp = 0;
   const stored: Uint8Array[] = [];
-  const apply = (commands: readonly object[] | Uint8Array, client = 'c'.repeat(32)) => {
+  const apply = (commands: readonly object[] | Uint8Array, client = 'c'.repeat(32), subject?: string) => {
     const body = commands instanceof Uint8Array ? commands : wire.encodeCommands(commands as Command[]);
     op += 1;
     timestamp += 1000;
     const request = { op, timestamp, client, session: 1, checksum: sha256Hasher(body), body, version };
-    const applied = machine.apply(state, request as AppliedRequest);
+    const caller = { role: 'write', tenantId: 1, tables: null, issuer: null, subject };
+    const sender = subject && { sender: machine.describeSender?.({ ...request, caller } as never, version) };
+    const applied = machine.apply(state, { ...request, ...sender } as AppliedRequest);
     state = applied.state;
     stored.push(applied.storedReply ?? applied.reply);
     return applied;
@@ -353,6 +440,9 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
     } else if ('issued' in step) {
       flush();
       apply([step.issued as object], systemClient);
+    } else if ('subject' in step && 'commands' in step) {
+      flush();
+      apply(step.commands as object[], undefined, String(step.subject));
     } else batch.push(step);
   }
   flush();
@@ -374,7 +464,7 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
 }
 
 export const runGeneratedCases = (build: Build, version: number): Entry[] =>
-  [cases, casesFromVersion2, casesFromVersion3, casesFromVersion4, casesFromVersion5]
+  [cases, casesFromVersion2, casesFromVersion3, casesFromVersion4, casesFromVersion5, casesFromVersion6]
     .slice(0, version)
     .flatMap((added) => Object.entries(added))
     .map(([name, steps]) => ({ name, ...runCase(build, version, steps) }));

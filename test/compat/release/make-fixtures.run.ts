@@ -12,9 +12,11 @@ import { listExports } from './exports.ts';
 import { Fixtures } from './fixtures.ts';
 import { runGeneratedCases } from './generated.ts';
 import { recordClub } from './record-club.ts';
+import { recordClusterUp } from './record-cluster-up.ts';
 import { recordIndexBuild } from './record-index-build.ts';
 import { recordMachine } from './record-machine.ts';
 import { recordMoves } from './record-moves.ts';
+import { recordRestored } from './record-restored.ts';
 import { recordTables } from './record-tables.ts';
 import { Recorder } from './recorder.ts';
 import { releases } from './releases.ts';
@@ -41,6 +43,8 @@ const parts = [
   { since: 4, file: 'move-target-verify.txt', record: recordMoves },
   { since: 5, file: 'club-archive-verify.txt', record: recordClub },
   { since: 5, file: 'index-build-verify.txt', record: recordIndexBuild },
+  { since: 6, file: 'restored-verify.txt', record: recordRestored },
+  { since: 6, file: 'cluster-up-verify.txt', record: recordClusterUp },
 ];
 
 describe.each(releases)('with a build of release $name', (release) => {

@@ -27,4 +27,5 @@ export const releases = [
   release(3, '461aba2338846e00d17fc845bdbbba5a9e48823f', '78992be5c17de8d79f0b7387e0f9e743'),
   release(4, '99a879952038ec84b1231c390c1118c1d14e22da', '3ad8f7a491f7180299634b1eeb66cc3f'),
   release(5, 'dc611202dea08c7ab040ce4c5920ef2b8d2c0fd1', 'b69c9f7b76ddf93b20cd5dba95a16556'),
+  release(6, 'fda5609755822f7428731c98e2967e2ec7b09ba1', '5b9722cb5e0836e8ee4b8710163909a6'),
 ] as const;

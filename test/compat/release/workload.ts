@@ -136,6 +136,36 @@ async function runVersion5(db: Database): Promise<void> {
   expect(outcomes.filter(({ ok }) => !ok)).toMatchObject([{ error: { code: 'RowNotFound' } }]);
 }
 
+/** What protocol version 6 added. `dues.ts` has timers that really fail, and callers with tokens. */
+async function runVersion6(db: Database): Promise<void> {
+  const pastUs = Date.UTC(2020, 0, 1) * 1000;
+  const failed = { dueAt: pastUs, error: 'RowNotFound' };
+  const imported = (timer: string) => ({
+    type: 'Schedule',
+    tenantId,
+    timer,
+    at: pastUs,
+    commands: [{ ...publish, topic: timer }],
+    failed,
+  });
+  const commands = [
+    { type: 'HoldWork', tenantId, held: true },
+    ...['failed', 'retried', 'skipped'].map(imported),
+    { type: 'RetryTimer', tenantId, timer: 'retried' },
+    { type: 'SkipTimer', tenantId, timer: 'skipped', dueAt: pastUs },
+    { type: 'HoldWork', tenantId, held: false },
+    {
+      type: 'CarryOver',
+      tenantId,
+      lastIds: [['later', 7]],
+      signOuts: [['session', 'carried', pastUs, null]],
+      revocations: [['subject', 'eve', pastUs, null]],
+    },
+    { type: 'AlterTable', ...at, purge: true },
+  ];
+  for (const command of commands) await db.exec(command as CommandInput);
+}
+
 /** The last command in the data directory. The node is killed before the timer is due. */
 export const overdue: CommandInput = {
   type: 'Schedule',
@@ -204,6 +234,7 @@ export async function runWorkload(db: Database, version: number): Promise<void> 
     for (const command of [...accepted.filter((each) => !isCheckpoint(each)), ...acceptedFromVersion2])
       await db.exec(command);
     if (version >= 5) await runVersion5(db);
+    if (version >= 6) await runVersion6(db);
     await db.exec({ type: 'Checkpoint' });
   }
   const table = db.tenant(tenantId).table(at.table);
@@ -254,6 +285,11 @@ const queriesFromVersion5: readonly QueryInput[] = [
   },
 ];
 
+const queriesFromVersion6: readonly QueryInput[] = [
+  { tenantId, table: '$timers', where: { timer: 'failed' }, select: ['timer', 'state', 'failedDueAt', 'input'] },
+  { tenantId, table: '$issuedIds' },
+];
+
 /** The rows that the workload leaves, read by key, by index, grouped and through the projection. */
 export async function readRows(db: Database, version: number): Promise<string[]> {
   const byVersion = [
@@ -262,6 +298,7 @@ export async function readRows(db: Database, version: number): Promise<string[]>
     queriesFromVersion3,
     libraryQueries(libraryTenantId),
     queriesFromVersion5,
+    queriesFromVersion6,
   ];
   const answers = await Promise.all(
     byVersion.slice(0, version).flatMap((added) => added.map((query) => db.query(query))),

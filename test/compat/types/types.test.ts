@@ -20,6 +20,7 @@ const conflicts: readonly string[] = [
   '0.2.0 read Caller.role',
   '0.3.0 read Functions[].kind',
   '0.3.0 read Functions[].role',
+  ...['record Edition', 'switch Edition', 'read ModuleOptions.edition'].map((program) => `0.6.0 ${program}`),
   // They read an option that accepts more.
   '0.1.0 read QueryInput.groupBy',
   '0.2.0 read TableQueryInput.groupBy',

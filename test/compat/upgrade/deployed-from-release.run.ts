@@ -28,7 +28,7 @@ describe.each(releases.filter(({ protocol }) => protocol >= 5))('an application 
       settings: clubSettings(release, scratch.path),
     };
     cluster = await ProcessCluster.create({ ...options, environment: () => environment });
-    club = new Club(cluster, scratch.path);
+    club = new Club(released, cluster, scratch.path);
     await club.createOperator(release);
     cluster.startAll();
     await untilInForce(cluster, released.protocol);

@@ -11,7 +11,8 @@ import { Side } from './side.ts';
 
 // Applies random histories of several tenants to a released state machine and to this one, under the release's protocol
 // version: timers, expiries, rate quotas, bulk writes, messages and history trimming; from version 4 also text indexes,
-// started actions, freezes and the source's side of moves. DIFFERENTIAL_HISTORIES sets how many.
+// started actions, freezes and the source's side of moves; from version 6 also failed timers, holds, issued ids and the
+// keys of several callers. DIFFERENTIAL_HISTORIES sets how many.
 
 const histories = Math.ceil(Number(process.env['DIFFERENTIAL_HISTORIES'] ?? 400) / 8);
 const opsPerHistory = 150;
@@ -167,6 +168,38 @@ function someRequestOfVersion5(draw: Draw): object[] {
   ];
 }
 
+/** What protocol version 6 added. */
+function someRequestOfVersion6(draw: Draw): object[] {
+  const timer = `timer ${draw.below(3)}`;
+  const keyed = () => ({ type: 'Publish', topic: 'a', message: 1, idempotencyId: `key ${draw.below(200)}` });
+  const failing = { type: 'Delete', table, key: { id: -1 } };
+  const carried = { lastIds: [[draw.oneOf([table, 'later']), 1 + draw.below(99)]], signOuts: [], revocations: [] };
+  const tenantId = draw.oneOf(tenants);
+  return draw
+    .weighted<object[]>([
+      [6, () => many(draw.oneOf([1, 2, 30]), keyed)],
+      [2, () => [{ type: 'SetQuota', idempotencyWindow: draw.oneOf([4, 32]) }]],
+      [3, () => [{ type: 'Schedule', timer, afterMs: 1, commands: [failing] }]],
+      [2, () => [{ type: 'RetryTimer', timer }]],
+      [2, () => [{ type: 'HoldWork', held: draw.chance(0.3) }]],
+      [1, () => [{ type: 'CarryOver', ...carried }]],
+      [1, () => [{ type: 'AlterTable', table, purge: true }]],
+    ])
+    .map((command) => ({ ...command, tenantId }));
+}
+
+function someKindOfRequest(draw: Draw, version: number): typeof someRequest {
+  if (version >= 6 && draw.chance(0.3)) return someRequestOfVersion6;
+  const newer = version >= 5 && draw.chance(0.4) ? someRequestOfVersion5 : someRequestOfVersion4;
+  return version >= 4 && draw.chance(0.35) ? newer : someRequest;
+}
+
+/** What the primary logs about a caller with a token, whose keys have their own share from protocol version 6. */
+function senderOf({ machine }: Side, request: AppliedRequest, subject: string) {
+  const caller = { role: 'admin', tenantId: 'all', tables: null, issuer: null, subject };
+  return machine.describeSender?.({ ...request, caller } as never, request.version);
+}
+
 function compare(release: Build, version: number, seed: number, seen: Set<string>): void {
   const draw = new Draw(seed);
   const [ours, theirs] = [new Side(currentBuild), new Side(release)];
@@ -179,12 +212,11 @@ function compare(release: Build, version: number, seed: number, seen: Set<string
     const primary = draw.oneOf([ours, theirs]);
     const due = primary.machine.due?.(primary.state);
     const isDue = due != null && due.atUs <= timestamp && draw.chance(0.4);
-    const newer = version >= 5 && draw.chance(0.4) ? someRequestOfVersion5 : someRequestOfVersion4;
-    const some = version >= 4 && draw.chance(0.35) ? newer : someRequest;
+    const some = someKindOfRequest(draw, version);
     const commands = op === 1 ? tenants.flatMap(setUp) : some(draw, ours.state.position);
     const body = isDue ? due.body : encodeCommands(commands as Command[]);
     const client = isDue ? systemClient : 'c'.repeat(32);
-    const request = {
+    const plain = {
       op,
       timestamp,
       client,
@@ -193,6 +225,8 @@ function compare(release: Build, version: number, seed: number, seen: Set<string
       body,
       version,
     } as AppliedRequest;
+    const sender = version >= 6 && !isDue ? senderOf(primary, plain, draw.oneOf(['ada', 'bob', 'eve'])) : undefined;
+    const request = { ...plain, ...(sender && { sender }) };
     const { reply, compared } = ours.apply(request);
     expect(compared, where).toEqual(theirs.apply(request).compared);
     for (const outcome of unwrap(decodeOutcomes(reply)))
