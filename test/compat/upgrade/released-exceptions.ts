@@ -28,4 +28,5 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       reason: 'It pins a fault: ended sessions returned. With `--protocol-version-max 4`, the result is as before.',
     },
   ],
+  '0.6.0': [],
 };

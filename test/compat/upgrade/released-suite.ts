@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { protocolVersion } from '@kimberlite/base';
 import type { JsonTestResults } from 'vitest/node';
 import { cronInMonths } from '../../support/calendar.ts';
 import { repository } from '../../support/files.ts';
@@ -20,13 +21,18 @@ const ordinaryTest = /\/[\w-]+\.test\.ts$/;
 /** A module behind a package's entry point, a package of the core, or the check of a package's layout. */
 const internalImport =
   /from '(.*\/src\/(?!([\w-]+\/)?index\.ts)|@kimberlite\/(language|kernel|vsr|log|wire|host)\b|.*\/support\/layers)/;
-/** These borrow an internal helper, but are the main tests of a public feature. */
+/** These lie elsewhere or borrow an internal helper, but are the main tests of a public feature. */
 const alsoPublic = [
+  'packages/better-auth/test/ending-access.test.ts',
+  'packages/better-auth/test/secrets.test.ts',
   'packages/better-auth/test/sign-in.test.ts',
+  'packages/better-auth/test/visitors.test.ts',
   'test/e2e/backup/follow.test.ts',
+  'test/e2e/backup/later-history.test.ts',
   'test/e2e/backup/recovery.test.ts',
   'test/e2e/backup/restore-cluster.test.ts',
   'test/e2e/functions/deploy.test.ts',
+  'test/e2e/functions/withdraw.test.ts',
   'test/e2e/http/http-api.test.ts',
   'test/e2e/security/callers.test.ts',
   'test/e2e/security/run-matrix.test.ts',
@@ -45,6 +51,15 @@ const fixedDates = [
 /** Internal helpers that a release's test imports, and that have moved since. The copy gets their present paths. */
 const movedHelpers = [
   ['test/e2e/security/callers.test.ts', 'src/runtime/run-caller.ts', 'src/runtime/callers/run-caller.ts'],
+] as const;
+
+/** Numbers that stand for the newest protocol version. The copy gets that of this build. */
+const newestVersions = [
+  [
+    'test/e2e/backup/restore-cluster.test.ts',
+    'untilVersion(restored.node, 6)',
+    `untilVersion(restored.node, ${protocolVersion})`,
+  ],
 ] as const;
 
 const git = (...args: string[]): string[] =>
@@ -85,7 +100,7 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
   const archive = join(root, 'tests.tar');
   git('archive', '--output', archive, commit, ...replaced);
   execFileSync('tar', ['-xf', archive, '-C', root]);
-  for (const [file, released, present] of [...fixedDates, ...movedHelpers]) {
+  for (const [file, released, present] of [...fixedDates, ...movedHelpers, ...newestVersions]) {
     const path = join(root, file);
     if (existsSync(path)) writeFileSync(path, readFileSync(path, 'utf8').replace(released, present));
   }
