@@ -9,7 +9,7 @@ import { setUpByTheManual } from './by-the-manual.ts';
 import { home } from './lab/host.ts';
 import { type Lab, labForTest } from './lab/lab.ts';
 import { CheckedLoad } from './load.ts';
-import { oldRelease } from './old-release.mjs';
+import { oldestRelease, previousRelease } from './old-release.mjs';
 
 const specOf = (lab: Lab) => join(lab.directory, 'cluster/cluster.yaml');
 const edit = (lab: Lab, from: RegExp | string, to: string) =>
@@ -64,61 +64,88 @@ const habits = {
     install -D -m 644 <(printf '[Service]\nReadWritePaths="/srv/my data"\n') /etc/systemd/system/kimberlite.service.d/override.conf`,
 };
 
-test('a cluster of 0.5.0 is taken over, upgraded, rolled back, upgraded and confirmed', async () => {
-  const lab = await labForTest();
-  const [first, second, third] = lab.hosts;
-  await setUpByTheManual(lab, { checkout: oldRelease });
-  writeFileSync(first.path('/srv/admin.token'), await accessOf(lab).token());
-  writeFileSync(second.path('/srv/kimberlite.tgz'), await buildAt(oldRelease).archive());
-  for (const host of lab.hosts) {
-    await host.run(everywhere, app);
-    await host.run(
-      `systemctl stop kimberlite ${habits[host.name]}; systemctl daemon-reload; systemctl start kimberlite`,
-    );
-  }
-  await caughtUp(lab, 3);
-  await lab.kimberlite('exec', '--cluster', 'cluster', '{"type":"CreateTenant","tenantId":1,"name":"app"}');
-  const load = await CheckedLoad.start(lab);
-  const { id, version } = ownBuild();
-  const setVersion = (to: string) => edit(lab, /^version: .*/m, `version: ${to}`);
-  const expectState = async (release: string, protocol: number) => {
-    await expectVersions(lab, release, protocol);
-    expect.soft(await httpsGet('https://db-1:7002/greeting', accessOf(lab).tls.ca()).catch(String)).toBe('hello');
-  };
+test.each([oldestRelease, previousRelease])(
+  'a cluster of $name is taken over, upgraded, rolled back, upgraded and confirmed',
+  async (old) => {
+    const lab = await labForTest();
+    const [first, second, third] = lab.hosts;
+    await setUpByTheManual(lab, { checkout: old.checkout });
+    writeFileSync(first.path('/srv/admin.token'), await accessOf(lab).token());
+    writeFileSync(second.path('/srv/kimberlite.tgz'), await buildAt(old.checkout).archive());
+    for (const host of lab.hosts) {
+      await host.run(everywhere, app);
+      await host.run(
+        `systemctl stop kimberlite ${habits[host.name]}; systemctl daemon-reload; systemctl start kimberlite`,
+      );
+    }
+    await caughtUp(lab, 3);
+    await lab.kimberlite('exec', '--cluster', 'cluster', '{"type":"CreateTenant","tenantId":1,"name":"app"}');
+    const load = await CheckedLoad.start(lab);
+    const { id, version } = ownBuild();
+    const setVersion = (to: string) => edit(lab, /^version: .*/m, `version: ${to}`);
+    const expectState = async (release: string, protocol: number) => {
+      await expectVersions(lab, release, protocol);
+      expect.soft(await httpsGet('https://db-1:7002/greeting', accessOf(lab).tls.ca()).catch(String)).toBe('hello');
+    };
 
-  await load.planned('take over', () => up(lab, '--hosts', `db-1,db-0,alice@db-2`));
-  await expectState('0.5.0', 5);
-  expect.soft(readFileSync(specOf(lab), 'utf8')).toMatch(/clientsMax: 500[^]*failureTimeoutMs/);
+    await load.planned('take over', () => up(lab, '--hosts', `db-1,db-0,alice@db-2`));
+    await expectState(old.name, old.protocol);
+    expect.soft(readFileSync(specOf(lab), 'utf8')).toMatch(/clientsMax: 500[^]*failureTimeoutMs/);
+    expect.soft(await up(lab)).toContain('Nothing to do');
+
+    setVersion(version);
+    await expectRefusal(lab, 'cannot be confirmed', '--confirm-upgrade');
+    await load.planned('upgrade', () => up(lab));
+    await expectState(version, old.protocol);
+
+    setVersion(old.name);
+    rmSync(join(lab.directory, 'cluster/builds.json'));
+    await third.run(`rm -r /opt/kimberlite-builds/${old.name}-manual`);
+    await load.planned('roll back', () => up(lab));
+    await expectState(old.name, old.protocol);
+
+    setVersion(version);
+    await load.planned('upgrade again', () => up(lab));
+    await expectRefusal(lab, `the archiver on db-0 runs ${old.name}`, '--confirm-upgrade');
+    await first.run(`sed -i '/^ExecStart/s|/opt/[^ ]*|/usr/local/bin/kimberlite|' /etc/systemd/system/kimberlite-archiver.service
+    systemctl daemon-reload; systemctl restart kimberlite-archiver`);
+    await load.planned('confirm', () => up(lab, '--confirm-upgrade'));
+    await expectState(version, protocolVersion);
+    expect.soft(await third.run('cd /opt/kimberlite-builds; echo */')).toBe(`${id}/\n`);
+    expect.soft(await second.run('systemctl show --property=Environment kimberlite')).toContain('MINE=1');
+
+    setVersion(old.name);
+    await expectRefusal(lab, `cannot go back to ${old.name}`);
+    await load.finish();
+    await load.checkArchive(first.path('/var/lib/kimberlite-archiver/archive'));
+  },
+);
+
+test('a cluster that the previous release created is left alone, upgraded, rolled back and confirmed', async () => {
+  const { name, protocol, checkout } = previousRelease;
+  const lab = await labForTest();
+  const bucket = await lab.startBucket();
+  lab.bin = join(checkout, 'packages/cli/bin/kimberlite.js');
+  await up(lab, '--hosts=db-0,db-1,db-2', `--backup=${bucket.url}`, `--set=failureTimeoutMs=${failureTimeoutMs}`);
+  await lab.kimberlite('exec', '--cluster', 'cluster', '{"type":"CreateTenant","tenantId":1,"name":"app"}');
+  lab.bin = undefined;
   expect.soft(await up(lab)).toContain('Nothing to do');
 
-  setVersion(version);
-  await expectRefusal(lab, 'cannot be confirmed', '--confirm-upgrade');
-  await load.planned('upgrade', () => up(lab));
-  await expectState(version, 5);
-
-  setVersion('0.5.0');
-  rmSync(join(lab.directory, 'cluster/builds.json'));
-  await third.run('rm -r /opt/kimberlite-builds/0.5.0-manual');
-  await load.planned('roll back', () => up(lab));
-  await expectState('0.5.0', 5);
-
-  setVersion(version);
-  await load.planned('upgrade again', () => up(lab));
-  await expectRefusal(lab, 'the archiver on db-0 runs 0.5.0', '--confirm-upgrade');
-  await first.run(`sed -i '/^ExecStart/s|/opt/[^ ]*|/usr/local/bin/kimberlite|' /etc/systemd/system/kimberlite-archiver.service
-    systemctl daemon-reload; systemctl restart kimberlite-archiver`);
+  const load = await CheckedLoad.start(lab);
+  const { version } = ownBuild();
+  for (const to of [version, name, version]) {
+    edit(lab, /^version: .*/m, `version: ${to}`);
+    await load.planned(`install ${to}`, () => up(lab));
+    await expectVersions(lab, to, protocol);
+  }
   await load.planned('confirm', () => up(lab, '--confirm-upgrade'));
-  await expectState(version, protocolVersion);
-  expect.soft(await third.run('cd /opt/kimberlite-builds; echo */')).toBe(`${id}/\n`);
-  expect.soft(await second.run('systemctl show --property=Environment kimberlite')).toContain('MINE=1');
-
-  setVersion('0.5.0');
-  await expectRefusal(lab, 'cannot go back to 0.5.0');
+  await expectVersions(lab, version, protocolVersion);
   await load.finish();
-  await load.checkArchive(first.path('/var/lib/kimberlite-archiver/archive'));
+  await load.checkArchive('--cluster', 'cluster');
 });
 
 test('a takeover replaces a lost host, which gets 0.5.0 and the deployed release from the others', async () => {
+  const { checkout } = oldestRelease;
   const lab = await labForTest();
   const [first, second, third] = lab.hosts;
   const override = '[Service]\nReadWritePaths=/data\nExecStartPre=/bin/touch /data/started\n';
@@ -128,11 +155,11 @@ test('a takeover replaces a lost host, which gets 0.5.0 and the deployed release
       override,
     );
   const settings = `failureTimeoutMs: ${failureTimeoutMs}\ndeploys: allow\npublicTenants: [1]\n`;
-  await setUpByTheManual(lab, { checkout: oldRelease, flags: ['--data-dir=/data'], settings });
+  await setUpByTheManual(lab, { checkout, flags: ['--data-dir=/data'], settings });
   mkdirSync(join(lab.directory, 'node_modules'));
-  symlinkSync(join(oldRelease, 'test/node_modules/esbuild'), join(lab.directory, 'node_modules/esbuild'));
+  symlinkSync(join(checkout, 'test/node_modules/esbuild'), join(lab.directory, 'node_modules/esbuild'));
   writeFileSync(join(lab.directory, 'app.mjs'), app.replace('process.env.GREETING', '"old"'));
-  const bin = join(oldRelease, 'packages/cli/bin/kimberlite.js');
+  const bin = join(checkout, 'packages/cli/bin/kimberlite.js');
   const deployed = await lab.cli(['deploy', 'app.mjs', '--cluster', 'cluster'], { bin });
   expect.soft(deployed.code, deployed.err).toBe(0);
 
