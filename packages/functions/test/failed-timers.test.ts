@@ -162,6 +162,53 @@ test.each([
   expect(node.counts).toEqual({ failed: 1, retrying: 0, paid: 0 });
 });
 
+test('without the edition, a rejection is neither counted nor listed, and can still be retried', () => {
+  const node = Object.assign(new Payments(), { ending: 'rejects' });
+  node.set();
+  const columns = Object.keys(node.timer);
+  node.pass(20);
+  expect([node.timer.state, Object.keys(node.timer), node.counts.failed]).toEqual(['failed', columns, 0]);
+  node.exec('Schedule', { timer: 'b', afterMs: 1, commands: [{ type: 'Delete', table: 'paid', key: { id: 9 } }] });
+  node.pass(10);
+  expect([node.counts.failed, node.timer.input]).toEqual([1, null]);
+  expect(query(node.state, { tenantId: 1, table: '$timers', select: ['input'] }).value.rows[0].input).toBe('"ada"');
+  node.ending = 'ok';
+  expect(node.send([call('retry')])).toEqual([true]);
+  node.pass(10);
+  expect(node.counts).toEqual({ failed: 1, retrying: 0, paid: 1 });
+});
+
+test.each([
+  ['rejected', { call: { name: 'pay', input: JSON.stringify('x'.repeat(4_000)) } }],
+  [
+    'stopped by their precondition',
+    {
+      if: [{ table: 'paid', key: { id: 1 }, exists: true }],
+      commands: [{ ...insert, row: { to: 'x'.repeat(4_000) } }],
+    },
+  ],
+])('the inputs of timers that are %s do not fill a quota', (_, work) => {
+  const node = Object.assign(new Payments(), { ending: 'rejects' });
+  node.exec('SetQuota', { quotaBytes: 100_000 });
+  for (let i = 0; i < 50; i++) {
+    expect(node.exec('Schedule', { timer: `t${i}`, afterMs: 1, ...work })?.code).toBeUndefined();
+    node.pass(10);
+  }
+  expect(node.rows('$timers').map(({ state }) => state)).toEqual(Array(50).fill('failed'));
+  node.pass(failedTimerKeptMs);
+  expect([node.rows('$timers'), node.counts.failed]).toEqual([[], 0]);
+});
+
+test('a rejection of protocol version 6 counts until its timer runs again', () => {
+  const node = Object.assign(new Payments(), { ending: 'rejects', version: 6 });
+  node.set({ everyMs: 1_000 });
+  node.pass(1_500);
+  node.version = 7;
+  expect(node.counts.failed).toBe(1);
+  node.pass(1_000);
+  expect([node.timer.failures, node.counts.failed]).toEqual([2, 0]);
+});
+
 test('protocol version 5 neither keeps nor retries a failed timer', () => {
   const node = Object.assign(new Payments(edition), { version: 5 });
   node.set();

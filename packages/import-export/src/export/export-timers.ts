@@ -23,8 +23,8 @@ const batchLengthMax = 131_072;
  * The most attempts at reading the timers from a snapshot. A failover discards the snapshot, and so costs one attempt.
  */
 const attemptsMax = 3;
-/** Nodes show these columns from protocol version 6. */
-const laterColumns = ['failedDueAt', 'failedTransaction', 'lastErrorPart', 'origin', 'scheduledAt'];
+/** The columns that nodes show from protocol version 6, and those that they show from 7. */
+const laterColumns = [['failedDueAt', 'failedTransaction', 'lastErrorPart', 'origin', 'scheduledAt'], ['rejected']];
 /** The most timers that a warning lists by name. */
 const namedMax = 5;
 
@@ -104,7 +104,9 @@ async function leaveOut(reader: Reader, schema: Schema, reason: string): Promise
   return withoutTimers(schema, total, notes);
 }
 
-const workOf = (row: Row): unknown => row['transaction'] ?? row['failedTransaction'] ?? null;
+/** A timer that has ended with a rejection has no work left, if that does not count as a failure. */
+const workOf = (row: Row): unknown =>
+  row['transaction'] ?? (row['rejected'] === true ? null : row['failedTransaction']) ?? null;
 
 /**
  * Converts a row of `$timers` to a Schedule command for a transaction. A cron job's schedule needs no field, because it
@@ -120,7 +122,7 @@ function scheduleOf(row: Row): Row {
   const needsOrigin =
     origin !== undefined && mayStartActions(work) && (origin === null || origin !== impliedOrigin(timer));
   // A timer that is being retried is exported as due.
-  const hasFailed = failedDueAt != null && failedDueAt !== dueAt;
+  const hasFailed = failedDueAt != null && failedDueAt !== dueAt && row['rejected'] !== true;
   return {
     type: 'Schedule',
     timer,
@@ -168,7 +170,8 @@ class TimerExport {
   private bytes = 0;
   private count = 0;
   private actions = 0;
-  private hasLaterColumns = true;
+  /** How many of the lists in `laterColumns` the cluster may have. */
+  private laterLists = laterColumns.length;
 
   constructor(reader: Reader, schema: Schema, spool: Spool, at: number | undefined) {
     this.reader = reader;
@@ -187,7 +190,7 @@ class TimerExport {
       this.actions += await this.writeBatches(
         tenantId,
         position,
-        startedActions((query) => this.read(query), tenantId),
+        startedActions((query) => this.read(query), tenantId, this.at !== undefined),
       );
       this.count += await this.writeBatches(tenantId, position, this.schedules(tenantId));
     }
@@ -218,13 +221,13 @@ class TimerExport {
   }
 
   private async readTimers(query: Row & { readonly select: readonly string[] }): Promise<QueryDocument> {
-    if (!this.hasLaterColumns) return this.read(query);
-    try {
-      return await this.read({ ...query, select: [...query.select, ...laterColumns] });
-    } catch (error) {
-      if (reportOf(error).code !== 'ColumnNotFound') throw error;
-      this.hasLaterColumns = false;
-      return this.read(query);
+    for (; ; this.laterLists--) {
+      const select = [...query.select, ...laterColumns.slice(0, this.laterLists).flat()];
+      try {
+        return await this.read({ ...query, select });
+      } catch (error) {
+        if (this.laterLists === 0 || reportOf(error).code !== 'ColumnNotFound') throw error;
+      }
     }
   }
 

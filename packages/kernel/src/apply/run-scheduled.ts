@@ -18,7 +18,14 @@ import { invalidInLog } from '@kimberlite/language/rejections';
 import { parseCommand } from '@kimberlite/language/shapes';
 import { checkTransaction } from '@kimberlite/language/validation';
 import { isRecord } from '@kimberlite/language/values';
-import { countFailure, failureOf, finalFailure, nextTryAt, updateTimer } from '../commands/due/failed-timers.ts';
+import {
+  countFailure,
+  failureOf,
+  finalFailure,
+  keepsWork,
+  nextTryAt,
+  updateTimer,
+} from '../commands/due/failed-timers.ts';
 import { withRunIds } from '../commands/due/run-ids.ts';
 import { notesOf, type TimerFailure, withNotes } from '../rows/timer-notes.ts';
 import { findRetry, joinQueue, leaveQueue, retriedUntil, type RetryCause } from '../commands/due/timer-retries.ts';
@@ -118,7 +125,7 @@ function afterRun(
 
 /**
  * Updates a timer's row after a run, and replaces its recorded failure with `failure`. A failed timer keeps its
- * `transaction`, so that it can be retried.
+ * `transaction`, so that it can be retried, unless `keepsWork` forbids that.
  */
 function recordRun(
   draft: Draft,
@@ -131,8 +138,9 @@ function recordRun(
   const before = failureOf(timer);
   const { transaction: packed } = timer;
   const changesNotes = failure !== undefined || (before !== undefined && set['state'] !== 'done');
+  const dropsWork = set['state'] === 'failed' && !keepsWork(draft, tenantId, failure);
   const noted =
-    changesNotes && packed !== null && draft.rules.keepsFailedTimers
+    changesNotes && !dropsWork && packed !== null && draft.rules.keepsFailedTimers
       ? { ...set, transaction: withNotes(packed, { origin: notesOf(packed).origin, failure }) }
       : set;
   if (updateTimer(draft, tenantId, key, noted, expiresAt)) countFailure(draft, tenantId, before, failure);
@@ -255,6 +263,16 @@ function retryCause(draft: Draft, called: TimerRun, error: KernelError | undefin
   return error?.code === 'FunctionFailed' && called.isTerminated === true ? 'terminated' : undefined;
 }
 
+/**
+ * The note for a call that gets no further try. A rejection is a normal outcome, and counts as a failure only in a
+ * module whose edition retries failures.
+ */
+function failureOfCall(draft: Draft, dueAt: number, called: TimerRun, { code, at }: KernelError): TimerFailure {
+  const isDeclined =
+    draft.rules.declinesRejectedTimers && code === 'FunctionRejected' && called.retriesFailure !== true;
+  return isDeclined ? { dueAt, status: 'declined' } : finalFailure(dueAt, code, at);
+}
+
 /** Records the outcome of a call. A timer that is retried stays pending and keeps its due time. */
 function recordCall(
   draft: Draft,
@@ -290,7 +308,7 @@ function recordCall(
   } else {
     const missed = draft.rules.countsMissedDueTimes ? (called.missed ?? 0) : 0;
     const counted = missed === 0 ? set : { missed: timer.missed + missed, ...set };
-    recordRun(draft, tenantId, key, timer, [counted, expiresAt], error && finalFailure(dueAt, error.code, error.at));
+    recordRun(draft, tenantId, key, timer, [counted, expiresAt], error && failureOfCall(draft, dueAt, called, error));
   }
   if (retry !== undefined) leaveQueue(draft, tenantId, retry);
 }

@@ -10,6 +10,7 @@ import { notesOf, withNotes } from './timer-notes.ts';
 
 const placeOf = (name: string): number => timerColumns.findIndex((column) => column.name === name);
 const [statePlace, failuresPlace, workPlace] = [placeOf('state'), placeOf('failures'), placeOf('transaction')];
+const errorPlace = placeOf('lastError');
 const optional = (name: string, type: Column['type']): Column => ({ name, type, nullable: true });
 
 const listedColumns = [
@@ -52,17 +53,31 @@ function describe(work: Uint8Array): readonly [Cell, Cell] {
   return call === undefined ? [null, JSON.stringify(toJson(stored.value))] : [call.name, call.input];
 }
 
+/** What a query sees of `$timers`. */
+export interface TimersView {
+  /** Whether it has the columns that exports read. */
+  readonly withWork: boolean;
+  /** Whether it has the column `rejected`, which marks a rejection that does not count as a failure. */
+  readonly marksRejections: boolean;
+  /**
+   * Whether it shows the input of such a rejection. A query that names none of these columns has them only because
+   * another timer has failed, and does not.
+   */
+  readonly showsRejections: boolean;
+}
+
 export class ShownTimers implements SortedMap<StoredRow> {
   readonly stored: SortedMap<StoredRow>;
-  private readonly withWork: boolean;
+  private readonly view: TimersView;
 
-  constructor(stored: SortedMap<StoredRow>, withWork: boolean) {
+  constructor(stored: SortedMap<StoredRow>, view: TimersView) {
     this.stored = stored;
-    this.withWork = withWork;
+    this.view = view;
   }
 
   get columns(): readonly Column[] {
-    return this.withWork ? allColumns : listedColumns;
+    const columns = this.view.withWork ? allColumns : listedColumns;
+    return this.view.marksRejections ? [...columns, optional('rejected', 'bool')] : columns;
   }
 
   get size(): number {
@@ -96,14 +111,17 @@ export class ShownTimers implements SortedMap<StoredRow> {
   }
 
   private show({ version, expiresAt, cells: stored }: StoredRow): StoredRow {
-    const packed = this.withWork || stored[failuresPlace] !== 0 ? (stored[workPlace] as Uint8Array | null) : null;
+    const { withWork, marksRejections, showsRejections } = this.view;
+    const packed = withWork || stored[failuresPlace] !== 0 ? (stored[workPlace] as Uint8Array | null) : null;
     const { origin, failure } = notesOf(packed);
     const work = packed !== null && (origin ?? failure) !== undefined ? withNotes(packed, {}) : packed;
     const cells = stored.slice(0, workPlace);
-    if (failure === undefined || work === null) cells.push(null, null, null);
+    const isRejection = failure?.status === 'declined' && stored[errorPlace] === 'FunctionRejected';
+    if (failure === undefined || work === null || (isRejection && !showsRejections)) cells.push(null, null, null);
     else cells.push(failure.dueAt, ...describe(work));
     const hasFailed = stored[statePlace] === 'failed';
-    if (this.withWork) cells.push(hasFailed ? null : work, hasFailed ? work : null, origin ?? null);
+    if (withWork) cells.push(hasFailed ? null : work, hasFailed ? work : null, origin ?? null);
+    if (marksRejections) cells.push(isRejection);
     return { version, expiresAt, cells };
   }
 }

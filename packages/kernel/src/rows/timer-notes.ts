@@ -9,8 +9,8 @@ import { isRecord } from '@kimberlite/language/values';
 export type TimerFailure = {
   readonly dueAt: number;
   /**
-   * `declined` means that the transaction's precondition did not hold. That is a normal end for a conditional timer, so
-   * warnings about failed timers do not count it.
+   * `declined` means that the transaction's precondition did not hold, or that a mutation without an edition rejected.
+   * Both are normal ends, so warnings about failed timers do not count them.
    */
   readonly status: 'failed' | 'retrying' | 'declined';
   /** The time of the first failed try, while it is `retrying`. */

@@ -338,10 +338,13 @@ export function visibleTimers(
   query?: Query,
 ): QueryTable {
   const table = storedTable(state, tenantId, timersTable, withWork ? timerColumns : timerColumns.slice(0, -1));
-  if (!rulesIn(state.timersVersion ?? state.version).keepsFailedTimers) return table;
+  const rules = rulesIn(state.timersVersion ?? state.version);
+  if (!rules.keepsFailedTimers) return table;
   const { failedTimers = 0, retryingTimers = 0 } = state.tenants.get(tenantKey(tenantId)) ?? {};
-  if (failedTimers + retryingTimers === 0 && !namesDerivedColumn(query)) return table;
-  const rows = new ShownTimers(table.rows, withWork);
+  const showsRejections = namesDerivedColumn(query);
+  if (failedTimers + retryingTimers === 0 && !showsRejections) return table;
+  const marksRejections = withWork && rules.declinesRejectedTimers;
+  const rows = new ShownTimers(table.rows, { withWork, marksRejections, showsRejections });
   return makeTable(
     { tenantId, name: timersTable, columns: rows.columns, keyPlaces: [0], created: table.created },
     rows,
