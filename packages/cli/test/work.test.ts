@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
-import { action, defineFunctions, mutation, z } from '../../functions/src/index.ts';
+import { action, defineFunctions, mutation, reject, z } from '../../functions/src/index.ts';
 import { startDatabase } from '../../testing/src/index.ts';
 import { run } from './harness.ts';
 
@@ -13,6 +13,11 @@ async function shop(directory: string) {
       if (app.isBroken) throw new Error('a bad release');
       tx.start('charge', card);
     }),
+    refuse: mutation(z.any(), () => reject('No')),
+    renewLater: mutation(z.array(z.string()), ({ tx }, cards) => {
+      for (const card of cards) tx.start('mail', card, { afterMs: hourMs });
+    }),
+    mail: action(z.string(), (_, card) => void app.charges.push(card), { concurrency: 1 }),
     later: mutation(z.string(), ({ tx }, card) => void tx.schedule(card, { afterMs: hourMs }, 'renew', card)),
     charge: action(z.string(), async ({ runId, call }, card) => {
       app.charges.push(`${card} ${runId}`);
@@ -56,6 +61,23 @@ test('failed timers are reported, exported, and retried under the same ids or di
     expect(await cli('status')).not.toContain('timers-failed');
   }
   expect(to.charges.sort()).toEqual(from.charges.sort());
+});
+
+test('an export carries no rejection as a failure, and keeps the order of started actions', async () => {
+  const [from, to] = await twoShops();
+  const cards = [...'abcdefghijkl'];
+  await from.tenant.schedule('once', { afterMs: 1 }, 'refuse');
+  await from.tenant.schedule('daily', { afterMs: 1, everyMs: 24 * hourMs }, 'refuse');
+  await from.tenant.schedule('all', { afterMs: 1 }, 'renewLater', cards);
+  await from.db.advanceTime(10);
+  await from.cli('export --tenant 7 --out t.jsonl');
+  await to.cli('import t.jsonl');
+  expect((await to.tenant.table('$timers').query()).rows).toMatchObject([{ timer: 'daily', failures: 0 }]);
+  for (const { cli, db, charges } of [from, to]) {
+    expect(await cli('status')).not.toContain('timers-failed');
+    await db.advanceTime(2 * hourMs);
+    expect(charges).toEqual(cards);
+  }
 });
 
 test('cancelling held work spares schedules, later due times and new work', async () => {

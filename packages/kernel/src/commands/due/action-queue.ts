@@ -3,14 +3,12 @@ import { namedKey } from '@kimberlite/language/packed';
 import { actionsTable, failedActionsTable, readyActionsTable } from '../../rows/internal-tables.ts';
 import { isAway, isWorkHeld } from '../../state/gates.ts';
 import type { KernelState, TenantState } from '../../state/state.ts';
-import { textKey } from './action-rows.ts';
+import { type ActionListEntry, textKey } from './action-rows.ts';
 
 // What the dispatcher and the metrics read of the lists of actions. No cost grows with the length of a list.
 
 /** The most action names that `readyActions` returns for one tenant. */
 const reportedNamesMax = 256;
-
-type Entry = readonly [action: string, since: number, runId: string];
 
 const rowsOf = (state: KernelState, tenantId: number, table: string) =>
   state.tables.get(namedKey(tenantId, table))?.rows;
@@ -36,7 +34,7 @@ function lacksActions(state: KernelState, tenant: TenantState): boolean {
 export function* readyRuns(state: KernelState, tenantId: number, name: string): Generator<string, undefined> {
   const prefix = textKey(name);
   const at = rowsOf(state, tenantId, readyActionsTable)?.ascend(prefix);
-  for (; at?.key?.startsWith(prefix) === true; at.next()) yield (at.value.cells as Entry)[2];
+  for (; at?.key?.startsWith(prefix) === true; at.next()) yield (at.value.cells as ActionListEntry)[2];
 }
 
 /** The actions of which a tenant has ready runs, each with its earliest due time. */
@@ -45,7 +43,7 @@ export function readyActions(state: KernelState, tenantId: number): ReadonlyMap<
   const found = new Map<string, number>();
   let at = rows?.ascend();
   for (let left = reportedNamesMax; left > 0 && at?.key !== undefined; left--) {
-    const [name, since] = at.value.cells as Entry;
+    const [name, since] = at.value.cells as ActionListEntry;
     found.set(name, since);
     at = rows?.ascend(`${textKey(name)}\xff`);
   }

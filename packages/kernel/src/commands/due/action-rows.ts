@@ -49,6 +49,9 @@ export interface StartedAction {
   readonly row: ActionRow;
 }
 
+/** The cells of a row of `$readyActions` or `$failedActions`. */
+export type ActionListEntry = readonly [action: string, since: number, runId: string];
+
 type Tables = Pick<KernelState, 'tables'>;
 
 export const textKey = (text: string): string => keyPart('text', false, text);

@@ -32,6 +32,7 @@ import {
   type StartedAction,
   updateAction,
 } from './action-rows.ts';
+import { dueInStartOrder } from './start-order.ts';
 
 // The life of a started action. docs/internals/functions.md#started-actions has the table of its states.
 
@@ -60,11 +61,14 @@ function firstRow(draft: Draft, command: StartAction, runId: string): ActionRow 
   };
 }
 
-function addAction(draft: Draft, tenantId: number, row: ActionRow): Failure {
+function addAction(draft: Draft, tenantId: number, first: ActionRow): Failure {
   const parts = { tenantId, name: actionsTable, columns: actionColumns, keyPlaces: [0] };
   const table = draft.table(tenantId, actionsTable) ?? addTable(draft, parts);
   if ('code' in table) return table;
-  const expiresAt = row.dueAt === draft.timestamp ? undefined : (row.dueAt ?? after(draft, failedActionKeptMs));
+  const { action, runId, dueAt: askedAt } = first;
+  const dueAt = askedAt === null ? null : dueInStartOrder(draft, tenantId, action, { dueAt: askedAt, runId });
+  const row = dueAt === askedAt ? first : { ...first, dueAt };
+  const expiresAt = askedAt === draft.timestamp ? undefined : (dueAt ?? after(draft, failedActionKeptMs));
   const fields = parseFields(actionsTable, row);
   const insert = { type: 'Insert', tenantId, table: actionsTable, row: fields, expiresAt: expiresAt ?? null } as const;
   const failure = insertRow(draft, table, fields, insert, null);
