@@ -10,6 +10,7 @@ export { clustersBelow, findArchive, type FoundArchive } from './find-archives.t
 export { type CommandFilter, commandTypeOf, findCommands } from './find-commands.ts';
 export { expectMachine } from './directory/machine.ts';
 export type { FollowEvent } from './network/follow.ts';
+export { tokenIssuersOf } from './network/token-issuers.ts';
 export { retireArchive } from './network/retire-archive.ts';
 export { archiveCluster, archiveInTurns, backUpCluster } from './network/network-backup.ts';
 export { withBackup } from './open-backup.ts';

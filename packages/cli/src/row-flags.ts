@@ -122,7 +122,7 @@ export function addRowFlags(command: Command): void {
 
 /** The flags that also apply to a file of commands. */
 const commandFlags =
-  'endpoints tokenFile ca json resume hold encoding dateOrder timezone clockChange centuryStart'.split(' ');
+  'endpoints tokenFile ca json resume hold revocations encoding dateOrder timezone clockChange centuryStart'.split(' ');
 
 /** Refuses flags that need --table. Ignoring --dry-run, for one, would write what the user only wanted to check. */
 export function refuseRowFlags(command: Command): void {

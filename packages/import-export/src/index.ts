@@ -1,3 +1,4 @@
+export { revocationChoices } from './commands/carry-over.ts';
 export { openCommandFile } from './commands/command-file.ts';
 export { importCommands } from './commands/import-commands.ts';
 export { escapeStyles } from './files/csv-lines.ts';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { prepareCarry, replayBackup, withWorkspace } from '@kimberlite/backup';
+import { prepareCarry, replayBackup, tokenIssuersOf, withWorkspace } from '@kimberlite/backup';
 import {
   type ExportFlags,
   type ExportProgress,
@@ -111,7 +111,10 @@ async function withSource<T>(
   reporter: Reporter,
   work: (source: ExportSource) => Promise<T>,
 ): Promise<T> {
-  if (flags.backup === undefined) return work({ endpoints: endpointsOf(context, flags) });
+  if (flags.backup === undefined) {
+    const endpoints = endpointsOf(context, flags);
+    return work({ endpoints, issuers: () => tokenIssuersOf(endpoints) });
+  }
   const { location, access } = await backupLocation(context, flags.backup === true ? undefined : flags.backup, flags);
   return withWorkspace(access.spoolDir, async (workspace) => {
     const options = { access, until: targetOf(flags), reporter, workspace };

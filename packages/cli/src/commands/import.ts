@@ -1,3 +1,4 @@
+import { tokenIssuersOf } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
 import {
   importCommands,
@@ -5,18 +6,20 @@ import {
   importRows,
   type ImportSummary,
   openCommandFile,
+  revocationChoices,
   type RowFlags,
   type RowsResult,
 } from '@kimberlite/import-export';
 import { counted, UsageFailure } from '@kimberlite/tooling';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { addRowFlags, checkNames, refuseRowFlags } from '../row-flags.ts';
 import { rowsTable } from '../rows-table.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line, type Terminal } from '../terminal.ts';
 
-type Flags = Partial<RowFlags> & ClusterOptions & { readonly hold?: boolean };
+type Flags = Partial<RowFlags> &
+  ClusterOptions & { readonly hold?: boolean; readonly revocations?: (typeof revocationChoices)[number] };
 
 export function addImport(program: Command, context: Context): void {
   const command = withCluster(program.command('import'))
@@ -35,6 +38,14 @@ export function addImport(program: Command, context: Context): void {
     )
     .argument('<file>', 'read this file; - reads stdin')
     .option('--hold', 'run no timer or started action of the imported tenants until `kimberlite work release`')
+    .addOption(
+      new Option(
+        '--revocations <which>',
+        "import all or none of an export's revocations (default: all, unless the clusters share no key or identity provider)",
+      )
+        .choices(revocationChoices)
+        .conflicts('table'),
+    )
     .option('--resume', 'continue an interrupted import of this file')
     .action((name: string, flags: Flags) => {
       const file = { name, directory: context.directory, stdin: context.stdin };
@@ -59,7 +70,9 @@ export function addImport(program: Command, context: Context): void {
 async function runCommands(context: Context, file: ImportFile, flags: Flags): Promise<void> {
   const { terminal } = context;
   const source = openCommandFile(file, flags);
-  const options = { endpoints: endpointsOf(context, flags), flags, reporter: terminalReporter(terminal) };
+  const endpoints = endpointsOf(context, flags);
+  const revocations = { choice: flags.revocations, issuers: () => tokenIssuersOf(endpoints) };
+  const options = { endpoints, flags, revocations, reporter: terminalReporter(terminal) };
   const done = await importCommands(source, options);
   const { lines, commands, alreadyThere, referencesLeftOut, timers, timersSetBefore, actions } = done;
   const andActions = actions === 0 ? '' : `; ${counted(actions, 'started action')} stored`;

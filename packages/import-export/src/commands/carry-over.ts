@@ -1,7 +1,8 @@
 import type { Caller } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
 import { type CarryOver, hashOfSubject, validate } from '@kimberlite/kernel';
-import { type ExecRow, executeOne, type Reporter } from '@kimberlite/tooling';
+import { counted, type ExecRow, executeOne, type Reporter } from '@kimberlite/tooling';
+import { type Entry, isIssuerMark, type IssuersOf, markedIssuers } from '../issuer-marks.ts';
 
 type Options = { readonly signal: AbortSignal };
 
@@ -14,10 +15,26 @@ const remedies: Readonly<Record<string, string>> = {
   InvalidCommand: 'once the cluster runs protocol version 6',
 };
 
-function covers(
-  [kind, name, at]: CarryOver['revocations' | 'signOuts'][number],
-  { subject, issuedAtMs }: Caller,
-): boolean {
+export const revocationChoices = ['all', 'none'] as const;
+
+export interface RevocationOptions {
+  /** Which of the file's revocations to import. By default, those that can concern the tokens of this cluster. */
+  readonly choice?: (typeof revocationChoices)[number] | undefined;
+  readonly issuers?: IssuersOf | undefined;
+}
+
+/** Whether an entry revokes tokens by a name that another cluster may use too, unlike the random id of one token. */
+const isByName = ([kind]: Entry): boolean => kind !== 'tokenId';
+
+const entriesOf = ({ revocations, signOuts }: CarryOver): Entry[] => [...revocations, ...signOuts];
+
+const filtered = (command: CarryOver, keeps: (entry: Entry) => boolean): CarryOver => ({
+  ...command,
+  revocations: command.revocations.filter(keeps),
+  signOuts: command.signOuts.filter(keeps),
+});
+
+function covers([kind, name, at]: Entry, { subject, issuedAtMs }: Caller): boolean {
   if (issuedAtMs * 1000 > at) return false;
   if (kind === 'subjectHash') return subject !== null && name.startsWith(hashOfSubject(subject));
   return kind === 'tenant' || (kind === 'subject' && name === subject);
@@ -30,18 +47,26 @@ function covers(
 export class CarryOverImport {
   private readonly caller: Caller | null;
   private readonly reporter: Reporter;
+  private readonly options: RevocationOptions;
   private readonly warned = new Set<string>();
+  private issuers: Promise<readonly string[]> | undefined;
+  /** The revocations by name that were imported, and those that were left out because their issuers are others. */
+  private readonly counts = { imported: 0, foreign: 0 };
 
-  constructor(caller: Caller | null, reporter: Reporter) {
+  constructor(caller: Caller | null, reporter: Reporter, options: RevocationOptions = {}) {
     this.caller = caller;
     this.reporter = reporter;
+    this.options = options;
   }
 
-  /** Submits a CarryOver command. Returns null if the command is skipped with a warning. */
+  /** Submits a CarryOver command. Returns null if all of it is left out. */
   async send(client: Database, given: unknown, options: Options): Promise<ExecRow | null> {
     const valid = validate(given);
     if (!valid.ok || valid.value.type !== 'CarryOver') return executeOne(client, given, options);
-    const row = await executeOne(client, this.sparingOwnToken(valid.value), options);
+    const command = this.sparingOwnToken(await this.chosenPart(valid.value));
+    if (entriesOf(command).length + command.lastIds.length === 0) return null;
+    const row = await executeOne(client, command, options);
+    if (row.ok) this.counts.imported += entriesOf(command).filter(isByName).length;
     const remedy = row.ok ? undefined : remedies[row.error.code];
     if (remedy === undefined) return row;
     this.warn(
@@ -60,6 +85,36 @@ export class CarryOverImport {
     const { tenantId, table, columns } = valid.value;
     const lastId = columns.find(({ generated }) => generated === 'id')?.lastId;
     return lastId ? this.send(client, { type: 'CarryOver', tenantId, lastIds: [[table, lastId]] }, options) : null;
+  }
+
+  /** Says what has become of the file's revocations, unless the operator has chosen that or uses no token. */
+  report(): void {
+    if (this.caller === null || this.options.choice !== undefined) return;
+    const { imported, foreign } = this.counts;
+    if (foreign > 0)
+      this.reporter.note(
+        `Left out ${counted(foreign, 'revocation')} of subjects or sessions, because this cluster shares no key or identity provider with the exporting one. If it will, import the file's CarryOver lines with --revocations all.`,
+      );
+    if (imported > 0)
+      this.reporter.note(
+        `Imported ${counted(imported, 'revocation')} of subjects or sessions, whose earlier tokens no longer work in this cluster. To import a file without them, pass --revocations none.`,
+      );
+  }
+
+  /** The command without the marks of its issuers, and without the revocations that are not meant for this cluster. */
+  private async chosenPart(given: CarryOver): Promise<CarryOver> {
+    const { choice } = this.options;
+    const command = filtered(given, (entry) => choice !== 'none' && !isIssuerMark(entry));
+    if (choice !== undefined || !(await this.areForeign(markedIssuers(entriesOf(given))))) return command;
+    this.counts.foreign += entriesOf(command).filter(isByName).length;
+    return filtered(command, (entry) => !isByName(entry));
+  }
+
+  /** Whether this cluster is known to accept none of these issuers. In doubt, revoked tokens must stay revoked. */
+  private async areForeign(theirs: readonly string[]): Promise<boolean> {
+    if (theirs.length === 0) return false;
+    const own = (await (this.issuers ??= this.options.issuers?.())) ?? [];
+    return own.length > 0 && !theirs.some((issuer) => own.includes(issuer));
   }
 
   /**

@@ -25,7 +25,7 @@ import { Tally } from '../rows/value-failure.ts';
 import { isTimerBatch, type TimerBatch } from '../timer-batch.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
 import { alterTable, checksRows } from './alter-table.ts';
-import { CarryOverImport } from './carry-over.ts';
+import { CarryOverImport, type RevocationOptions } from './carry-over.ts';
 import type { CommandFile } from './command-file.ts';
 import { commandCount, derivedOf, isOfType, type Item, itemsOf, setsOnlyExpiry, tenantOf } from './command-items.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
@@ -58,6 +58,7 @@ export interface ImportCommandsOptions {
   readonly endpoints: Endpoints;
   readonly flags: TimeFlags & { readonly hold?: boolean };
   readonly reporter: Reporter;
+  readonly revocations?: RevocationOptions;
 }
 
 export interface LeftOut {
@@ -85,11 +86,12 @@ export interface CommandsResult {
 /** Submits the commands of a file in order. */
 export async function importCommands(
   source: CommandFile,
-  { endpoints, flags, reporter }: ImportCommandsOptions,
+  { endpoints, flags, reporter, revocations }: ImportCommandsOptions,
 ): Promise<CommandsResult> {
   const abort = new AbortController();
   const release = onInterrupt(() => abort.abort());
-  const running = new Import(source, reporter, new CarryOverImport(grantOf(endpoints), reporter));
+  const carried = new CarryOverImport(grantOf(endpoints), reporter, revocations);
+  const running = new Import(source, reporter, carried);
   try {
     await withClient(endpoints, async (client) => {
       await running.run(client, { endpoints, flags }, abort.signal);
@@ -104,6 +106,7 @@ export async function importCommands(
   } finally {
     release();
     reporter.endProgress();
+    carried.report();
     const { rounded } = running;
     if (rounded.first !== null) reporter.note(`Rounded ${rounded.describe('time', 'to microseconds')}.`);
   }

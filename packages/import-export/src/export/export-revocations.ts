@@ -1,6 +1,7 @@
 import type { Grant } from '@kimberlite/base';
 import { type CarryOver, revocationForTenant, signOutSessionsMax } from '@kimberlite/kernel';
 import { ask, type Reader, type Reporter, reportOf } from '@kimberlite/tooling';
+import { type Entry, isIssuerMark, issuerMarks, type IssuersOf, issuersMax } from '../issuer-marks.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -10,7 +11,11 @@ interface Scope {
   readonly isCluster: boolean;
   readonly isBackup: boolean;
   readonly grant: Grant | null;
+  readonly issuers?: IssuersOf | undefined;
 }
+
+/** Rows per query and command. The rest of a command's list is left for the marks of the issuers. */
+const pageRows = signOutSessionsMax - issuersMax;
 
 const needsAdmin = "Only an admin token for all tenants reads the cluster's revocations, so any are left out.";
 
@@ -27,13 +32,11 @@ async function* pagesOf(
 ): AsyncGenerator<readonly (readonly unknown[])[]> {
   let cursor: string | undefined;
   do {
-    const page = await ask(reader, { tenantId, table, select, limit: signOutSessionsMax, cursor }).catch(
-      (error: unknown) => {
-        if (cursor !== undefined || !['InvalidCommand', 'InvalidTenantId'].includes(reportOf(error).code)) throw error;
-        onUnknown?.();
-        return null;
-      },
-    );
+    const page = await ask(reader, { tenantId, table, select, limit: pageRows, cursor }).catch((error: unknown) => {
+      if (cursor !== undefined || !['InvalidCommand', 'InvalidTenantId'].includes(reportOf(error).code)) throw error;
+      onUnknown?.();
+      return null;
+    });
     cursor = page?.cursor;
     if (page?.rows.length) yield page.rows.map((row) => select.map((name) => row[name]));
   } while (cursor !== undefined);
@@ -95,12 +98,21 @@ async function isUpgraded(reader: Reader, tenantId: number | undefined): Promise
   }
 }
 
+/** The command with the marks of these issuers, in place of any that an older import has stored as revocations. */
+function marked(command: Row, issuers: readonly string[]): Row {
+  const [list, kind] =
+    'signOuts' in command ? (['signOuts', 'session'] as const) : (['revocations', 'tokenId'] as const);
+  const entries = (command[list] as readonly Entry[]).filter((entry) => !isIssuerMark(entry));
+  return { ...command, [list]: [...issuerMarks(kind, issuers), ...entries] };
+}
+
 /**
  * Yields the CarryOver commands, unless the source is a live cluster before protocol version 6. Such a cluster must be
  * able to import its own export, even after a rollback to the older release.
  */
 export async function* carryOverCommands(reader: Reader, scope: Scope, reporter: Reporter): AsyncGenerator<Row> {
   let mayWrite = scope.isBackup;
+  let issuers: readonly string[] | undefined;
   try {
     for await (const command of allCommands(reader, scope, reporter)) {
       mayWrite ||= await isUpgraded(reader, scope.tenantIds[0]);
@@ -108,7 +120,7 @@ export async function* carryOverCommands(reader: Reader, scope: Scope, reporter:
         return reporter.note(
           'Warning: revocations are left out, because the cluster does not run protocol version 6 yet. An export with --backup has them.',
         );
-      yield command;
+      yield 'lastIds' in command ? command : marked(command, (issuers ??= (await scope.issuers?.()) ?? []));
     }
   } catch (error) {
     // Treat a refusal as a warning. An identity provider's token cannot be checked in advance, because only the nodes

@@ -22,6 +22,7 @@ import { carryOverCommands } from './export-revocations.ts';
 import { spoolTimers } from './export-timers.ts';
 import { jsonLines } from './json-lines.ts';
 import { type ExportedTable, readStableSchema } from './schema-commands.ts';
+import type { IssuersOf } from '../issuer-marks.ts';
 import type { ExportProgress, Held, Sink } from './sink.ts';
 import { snapshotPage } from './snapshot.ts';
 
@@ -44,7 +45,7 @@ export interface ExportFlags {
 }
 
 /** A cluster, or the state that a backup holds. */
-export type ExportSource = { readonly endpoints: Endpoints } | { readonly state: Reader };
+export type ExportSource = { readonly endpoints: Endpoints; readonly issuers?: IssuersOf } | { readonly state: Reader };
 
 export type ExportOptions = ExportSource & {
   /** The names of the tables to export. Empty selects all. */
@@ -143,11 +144,9 @@ async function begin(
   // Revocations are written before the rows, so that a revoked token can never read an imported row.
   if (!isCsv && names.length === 0 && (grant?.tables ?? null) === null) {
     const tenantIds = [...new Set(schema.tenants.map(({ tenantId }) => Number(tenantId)))];
-    for await (const command of carryOverCommands(
-      reader,
-      { tenantIds, isCluster: flags.tenant === undefined, isBackup: 'state' in source, grant },
-      reporter,
-    )) {
+    const issuers = 'endpoints' in source ? source.issuers : undefined;
+    const scope = { tenantIds, isCluster: flags.tenant === undefined, isBackup: 'state' in source, grant, issuers };
+    for await (const command of carryOverCommands(reader, scope, reporter)) {
       if (sink.isClosed()) break;
       bytes = sink.write(jsonLines([command]));
       await sink.drained();
