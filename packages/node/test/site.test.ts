@@ -6,6 +6,7 @@ import { directoryForTest } from '../../../test/support/files.ts';
 import { responseFor } from '../src/site/file-response.ts';
 import { isHashedAsset, isImmutable } from '../src/site/hashed-names.ts';
 import { readPart } from '../src/site/site-file.ts';
+import { wantsPage } from '../src/site/site-paths.ts';
 import { Site } from '../src/site/site.ts';
 
 function directoryOf(text: string, names: readonly string[]): string {
@@ -94,4 +95,23 @@ test.each([
     { hash: '', copies: {} },
   );
   expect([status, headers['content-range']]).toEqual(expected);
+});
+
+const preview = { 'user-agent': 'Slackbot-LinkExpanding 1.0 (+https://api.slack.com/robots)' };
+
+test.each([
+  ['app-1.2.3.AppImage', { 'user-agent': 'curl/8.5.0', accept: '*/*' }, false],
+  ['firmware.custom', { 'user-agent': 'Wget/1.21' }, false],
+  ['app-1.2.3.AppImage', {}, false],
+  ['app-1.2.3.custom', {}, false],
+  ['firmware.uf2', {}, false],
+  ['model.gguf', {}, false],
+  ['gone.png', preview, false],
+  ['app-1.2.3.AppImage', { 'user-agent': 'Mozilla/5.0', accept: 'text/html,*/*' }, true],
+  ['users/jane.doe', preview, true],
+  ['users/Jane.Doe', { 'user-agent': 'facebookexternalhit/1.1' }, true],
+  ['docs/v1.2', {}, true],
+  ['v1.2/posts', { 'user-agent': 'curl/8.5.0' }, true],
+])('a request for the missing %s with %j gets the page: %s', (name, headers, expected) => {
+  expect(wantsPage(name, headers)).toBe(expected);
 });
