@@ -1,6 +1,6 @@
 // Hooks for the cases in which better-auth reports success, as of a sign-out or a password reset, but leaves a session
 // alive that should have ended.
-import type { AuthContext, BetterAuthPlugin } from 'better-auth';
+import type { AuthContext, BetterAuthPlugin, Session } from 'better-auth';
 import { APIError, createAuthMiddleware } from 'better-auth/api';
 
 // better-auth copies its context for each request, so a hook can replace a member for that request alone.
@@ -8,6 +8,7 @@ type Context = AuthContext & {
   returned?: unknown;
   responseHeaders?: Headers | undefined;
   hasKeptSession?: () => boolean;
+  onSessionStored?: (session: Session) => Promise<void>;
 };
 
 /** better-auth lists this many rows by default, and runs delete hooks only for those. */
@@ -59,14 +60,18 @@ async function revokeRemaining({ adapter, internalAdapter, options, returned, se
   }
 }
 
-/** Returns a function that finds whether the password that this request has checked is still the user's. */
-function watchPassword(context: Context): (userId: string) => Promise<boolean> {
+/**
+ * Returns a function that finds whether the password that this request has checked is still the user's, or has been
+ * replaced by `ownHash`.
+ */
+function watchPassword(context: Context): (userId: string, ownHash?: string) => Promise<boolean> {
   const { internalAdapter, password } = context;
   let checked: { hash: string; password: string } | undefined;
   context.password = { ...password, verify: (given) => password.verify((checked = given)) };
-  return async (userId) => {
+  return async (userId, ownHash) => {
     if (checked === undefined) return true;
     const hash = (await internalAdapter.findCredentialAccount(userId))?.password;
+    if (ownHash !== undefined && hash === ownHash) return true;
     // If the hash has changed, verify the password against it. The application may only have stored a stronger hash of
     // the same password.
     return hash === checked.hash || (typeof hash === 'string' && password.verify({ ...checked, hash }));
@@ -74,22 +79,43 @@ function watchPassword(context: Context): (userId: string) => Promise<boolean> {
 }
 
 /**
- * Makes a sign-in check the password and the ban again after it has created its session. The first check is slow, so a
+ * Makes a sign-in check the password and the ban again once its session is stored. The first check is slow, so a
  * password reset or a ban can commit during it, too early to delete the new session. A reset that commits after the
  * second check does find the session.
+ *
+ * The application's hooks may change the password themselves, as to spend a temporary one. So the check comes before the
+ * hooks that follow the session's creation, and accepts a password that the request has set in place of a valid one.
  */
 function recheckSignIn(context: Context, mustFinish = false): void {
   const { internalAdapter } = context;
   const isStillValid = watchPassword(context);
+  let ownHash: string | undefined;
+  const verdicts = new Map<string, boolean>();
+  async function noteChange(userId: string, hash: string): Promise<void> {
+    if (await isStillValid(userId, ownHash)) ownHash = hash;
+  }
   async function mayEnter(userId: string): Promise<boolean> {
     const user = context.hasPlugin('admin') ? await internalAdapter.findUserById(userId) : null;
-    return (user === null || Reflect.get(user, 'banned') !== true) && isStillValid(userId);
+    return (user === null || Reflect.get(user, 'banned') !== true) && isStillValid(userId, ownHash);
   }
+  context.onSessionStored = async ({ token, userId }) => void verdicts.set(token, await mayEnter(userId));
   context.internalAdapter = {
     ...internalAdapter,
+    async updatePassword(userId, hash) {
+      await noteChange(userId, hash);
+      return internalAdapter.updatePassword(userId, hash);
+    },
+    async updateAccount(id, data) {
+      if (typeof data.password === 'string') {
+        const where = [{ field: 'id', value: id }];
+        const account = await context.adapter.findOne<{ userId: string }>({ model: 'account', where });
+        if (account !== null) await noteChange(account.userId, data.password);
+      }
+      return internalAdapter.updateAccount(id, data);
+    },
     async createSession(userId, ...rest) {
       const session = await internalAdapter.createSession(userId, ...rest);
-      if (!session || (await mayEnter(userId))) return session;
+      if (!session || (verdicts.get(session.token) ?? (await mayEnter(userId)))) return session;
       await internalAdapter.deleteSession(session.token);
       if (mustFinish) return session;
       throw new APIError('UNAUTHORIZED', {
@@ -128,6 +154,22 @@ const hook = (paths: readonly string[], handle: (context: Context) => void | Pro
   matcher: ({ path = '' }: { path?: string | undefined }) => paths.includes(path),
   handler: createAuthMiddleware(async ({ context }) => handle(context)),
 });
+
+/** Lets `recheckSignIn` see a new session before any other hook does. It must be the first plugin. */
+export const storedSessions: BetterAuthPlugin = {
+  id: 'kimberlite-stored-sessions',
+  init: () => ({
+    options: {
+      databaseHooks: {
+        session: {
+          create: {
+            after: async (session, request) => (request?.context as Context | undefined)?.onSessionStored?.(session),
+          },
+        },
+      },
+    },
+  }),
+};
 
 export const endingAccess: BetterAuthPlugin = {
   id: 'kimberlite-ending-access',

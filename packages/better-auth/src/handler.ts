@@ -62,6 +62,30 @@ function errorPage(page: Response, request: Request, { baseURL, onAPIError }: Be
   return new Response(null, { status: 302, headers: { location: `/?${query}` } });
 }
 
+async function responseToError(auth: Auth, path: string, error: unknown): Promise<Response> {
+  if (isUnstorable(Object(error)))
+    return refusal(400, 'INVALID_VALUE', 'a value is too long or is not valid Unicode; shorten or correct it');
+  (await auth.$context).logger.error(`${path} has failed:`, error);
+  return isFull(Object(error)) ? refusal(507, 'STORAGE_FULL', storageFull) : new Response(null, { status: 500 });
+}
+
+/**
+ * Passes the response to an unexpected error through the plugins' `onResponse`, as better-auth does with every other
+ * response. It skips them when it throws, which `handlerOptions` tells it to do.
+ */
+async function afterPlugins(auth: Auth, response: Response): Promise<Response> {
+  const context = await auth.$context;
+  try {
+    for (const plugin of context.options.plugins ?? []) {
+      const replaced = await plugin.onResponse?.(response, context);
+      if (replaced) return replaced.response;
+    }
+  } catch (error) {
+    context.logger.error("a plugin's onResponse has failed:", error);
+  }
+  return response;
+}
+
 /** Returns the function that answers a request to better-auth. `options` are the application's own. */
 export function createHandler(options: BetterAuthOptions) {
   const limiter = new Limiter();
@@ -77,10 +101,7 @@ export function createHandler(options: BetterAuthOptions) {
       return path === '/error' && response.ok ? errorPage(response, request, auth.options) : response;
     } catch (error) {
       if (options.onAPIError?.throw) throw error;
-      if (isUnstorable(Object(error)))
-        return refusal(400, 'INVALID_VALUE', 'a value is too long or is not valid Unicode; shorten or correct it');
-      (await auth.$context).logger.error(`${path} has failed:`, error);
-      return isFull(Object(error)) ? refusal(507, 'STORAGE_FULL', storageFull) : new Response(null, { status: 500 });
+      return afterPlugins(auth, await responseToError(auth, path, error));
     }
   }
 

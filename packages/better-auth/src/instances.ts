@@ -4,7 +4,7 @@ import { betterAuth } from 'better-auth/minimal';
 import { createAdapter } from './adapter.ts';
 import { handlerOptions } from './handler.ts';
 import { EncryptedValues } from './encrypted-values.ts';
-import { endingAccess } from './ending-access.ts';
+import { endingAccess, storedSessions } from './ending-access.ts';
 import { type Hashing, hashingInTurns } from './hashing.ts';
 import { editionHas } from './node-run.ts';
 import { warnOfReadableCredentials } from './readable-credentials.ts';
@@ -60,7 +60,7 @@ export function instancesOf(
       ...given,
       ...secrets.options,
       baseURL,
-      plugins: [...(given.plugins ?? []), endingAccess],
+      plugins: [storedSessions, ...(given.plugins ?? []), endingAccess],
       database: createAdapter(call, { encrypted: new EncryptedValues(options, secrets, context), sweeps }),
     });
     const { accepted, current } = secrets;

@@ -75,6 +75,51 @@ test('a sign-in fails if a reset overtakes its check of the password', async () 
   expect([(await enter('in')).status, await count()]).toEqual([401, 0]);
 });
 
+test("get-session clears an ended session's cookie, which the token route leaves", async () => {
+  const { end, other } = await start();
+  await end.revoke();
+  const cookie = other.cookie();
+  expect([await other.token(), other.cookie()]).toEqual([null, cookie]);
+  await other.send('get-session');
+  expect(other.jar.get('better-auth.session_token')).toBe('better-auth.session_token=');
+});
+
+const spendings = {
+  updatePassword: (userId, { internalAdapter }) => internalAdapter.updatePassword(userId, 'spent'),
+  updateAccount: async (userId, { internalAdapter }) =>
+    internalAdapter.updateAccount((await internalAdapter.findCredentialAccount(userId)).id, { password: 'spent' }),
+  adapter: (value, { adapter }) =>
+    adapter.updateMany({ model: 'account', where: [{ field: 'userId', value }], update: { password: 'spent' } }),
+};
+
+/** Hooks that replace the password at each sign-in. */
+const spending = (when, how) => {
+  const spend = async ({ userId }, { path, context }) => {
+    if (path === '/sign-in/email') await spendings[how](userId, context);
+  };
+  return { databaseHooks: { session: { create: { [when]: spend } } } };
+};
+
+test.each([
+  ['after', 'adapter'],
+  ['before', 'updatePassword'],
+  ['before', 'updateAccount'],
+])('a hook %s the creation of a session may spend the password with %s', async (when, how) => {
+  const { enter } = await startAccounts(spending(when, how));
+  await enter('up');
+  const first = await enter('in');
+  expect([first.status, await first.token(), (await enter('in')).status]).toEqual([200, expect.any(String), 401]);
+});
+
+test('a hook that spends the password does not hide a reset that has overtaken the sign-in', async () => {
+  const { password, enter, links, rowsOf } = await startAccounts(spending('before', 'updatePassword'));
+  const { send } = await enter('up');
+  await send('request-password-reset', ada);
+  const { verify } = password;
+  password.verify = async (given) => (await send('reset-password', { token: links[0], newPassword }), verify(given));
+  expect([(await enter('in')).status, await rowsOf('session')]).toEqual([401, []]);
+});
+
 test('a sign-in fails if a ban overtakes it', async () => {
   let meanwhile = null;
   const before = async () => void (await meanwhile?.());

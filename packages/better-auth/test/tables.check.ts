@@ -39,3 +39,9 @@ void defineAuth({}).tables.member;
 defineSchema(defineAuth({ plugins: [] as BetterAuthPlugin[] }).tables);
 defineSchema(defineAuth({} as AuthOptions).tables);
 export const wrap = <Options extends AuthOptions>(options: Options): DefinedAuth<Options> => defineAuth(options);
+
+// A program that lists the tables as release 0.5.0 typed them still compiles with `Pick`.
+// @ts-expect-error The other tables are missing.
+({ user: 'Users' }) satisfies Record<keyof typeof auth.tables, string>;
+const earlier: Pick<typeof auth.tables, 'user'> = auth.tables;
+({ user: 'Users' }) satisfies Record<keyof typeof earlier, string>;

@@ -152,6 +152,17 @@ test("a visitor's text stays on one line of the log, which grows slowly and stil
   expect(log).toContain('Error: a\\nb');
 });
 
+test("a plugin's onResponse sees the response to an unexpected error, and may replace it", async () => {
+  const onResponse = async ({ status }) =>
+    status === 500 ? { response: new Response('sorry', { status: 503 }) } : undefined;
+  const before = async () => Promise.reject(new Error('a bad release'));
+  const { send, cookie } = await start({
+    plugins: [{ id: 'apology', onResponse }],
+    databaseHooks: { user: { update: { before } } },
+  });
+  expect(await send('update-user', { name: 'Eve' }, { cookie })).toMatchObject({ status: 503, text: 'sorry' });
+});
+
 test('in the edition, names are short, and an address stores few large profiles', async () => {
   const { db, send, status, cookie, pass } = await start({ plugins: [organization()] }, '0.6');
   const name = '語'.repeat(1025);
