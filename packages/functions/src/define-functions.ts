@@ -227,6 +227,10 @@ export function problemOfFunctions(functions: unknown): string | null {
   return problemOfEdition(functions);
 }
 
+// The intersections let a program use `Parameters<typeof defineFunctions>[1]` as `ModuleOptions`.
+/** What `modules.map(defineFunctions)` and the like pass after a module. It is ignored. */
+type CallbackArguments = [index: number & ModuleOptions] | [key: (number | string) & ModuleOptions, all: object];
+
 /**
  * Names an application's functions. Export the result as the module's default, and start the nodes with `--functions`.
  * @throws `TypeError` for an invalid name, definition or edition.
@@ -235,8 +239,9 @@ export function problemOfFunctions(functions: unknown): string | null {
  */
 export function defineFunctions<const F extends Functions, App = unknown>(
   functions: F & { [Name in keyof App]: App[Name] } & Record<string, Calls<NoInfer<App>>>,
-  options?: ModuleOptions,
+  ...rest: [options?: ModuleOptions | undefined] | CallbackArguments
 ): F {
+  const [options] = rest;
   const problem = problemOfFunctions(functions);
   if (problem !== null) throw new TypeError(`defineFunctions: ${problem}.`);
   checkModuleOptions(options);
