@@ -92,6 +92,8 @@ const contents = (state: KernelState): unknown => ({
     ...window,
     edit: null,
     oldestUs: null,
+    markKey: null,
+    outcomesBeforeMark: null,
     ids: entriesOf(window.ids),
     outcomes: [...outcomesOf(window)].map(({ memory, at, to }) => memory.bytes.slice(at, to + 16)),
   })),

@@ -1,5 +1,5 @@
 import { tenantKey } from '@kimberlite/language/packed';
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { budgetUseBytes, idempotencyAgeMaxUs, outcomesOf } from '../src/index.ts';
 import { Draw } from './histories/draw.ts';
 import { Copying, newSource, Side } from './move-copy/copying.ts';
@@ -96,9 +96,14 @@ test.each([
   side.check();
 });
 
-test.each([5, 6])('a tenant moves to protocol version %i while its callers evict keys', (version) => {
+test.each([
+  [6, 5],
+  [6, 6],
+  [7, 6],
+  [7, 7],
+])('a tenant moves from protocol version %i to %i while its callers evict keys', (from, version) => {
   for (let seed = 1; seed <= 12; seed++) {
-    const [draw, source] = [new Draw(seed), tenant(12)];
+    const [draw, source] = [new Draw(seed), tenant(12, from)];
     if (seed % 2 === 0) source.create('t');
     write(source, ada, 2);
     const copying = new Copying(source, Object.assign(new Side(), { version }));
@@ -109,6 +114,70 @@ test.each([5, 6])('a tenant moves to protocol version %i while its callers evict
     }
     copying.finish();
     write(copying.target, eve, 20);
-    expect(counts(copying.target, ada)).toEqual([version === 6 ? 2 : 0]);
+    expect(counts(copying.target, ada)).toEqual([version >= 6 ? 2 : 0]);
   }
+});
+
+describe('from protocol version 7', () => {
+  test('a busy caller keeps a whole batch in a window that others have filled', () => {
+    const side = tenant(160, 7);
+    for (let caller = 10; caller < 50; caller++) write(side, caller, 4);
+    write(side, eve, 100);
+    // Ten of her keys are her fair part, and the others are kept in addition.
+    expect([...counts(side, eve), windowOf(side).outcomes.size]).toEqual([100, 250]);
+    side.check();
+    for (let caller = 10; caller < 50; caller++) write(side, caller, 6);
+    expect(windowOf(side).outcomes.size).toBe(160);
+  });
+
+  test("a flood keeps the window's number of keys, and quiet callers keep theirs too", () => {
+    const side = tenant(42, 7);
+    write(side, eve, 100);
+    expect(counts(side, eve)).toEqual([42]);
+    write(side, ada, 2);
+    write(side, bob, 100);
+    expect(counts(side, ada, bob, eve)).toEqual([2, 42, 20]);
+  });
+
+  test('a full budget leaves the newest keys, although one caller has made them', () => {
+    const side = tenant(1_000, 7);
+    for (let caller = 10; caller < 40; caller++) write(side, caller, 1);
+    side.do('SetBudget', { budgetBytes: budgetUseBytes(side.state) });
+    write(side, eve, 15);
+    expect(counts(side, eve)).toEqual([15]);
+    expect(windowOf(side).outcomes.size).toBeLessThan(45);
+    side.check();
+  });
+
+  test.each([8, 20, 64, 80])('a window of %i keeps what versions 5 and 6 both would, within twice that', (limit) => {
+    const draw = new Draw(limit);
+    const sides = [5, 6, 7].map((version) => tenant(limit, version));
+    const idsOf = (side: Side) => Array.from(outcomesOf(windowOf(side)), (each) => each.idempotencyId);
+    let reloaded = tenant(limit, 7);
+    for (let step = 0; step < 40; step++) {
+      const caller = draw.chance(0.5) ? draw.oneOf([tokenless, ada, bob, eve]) : 10 + (step % 7);
+      const count = caller < 10 ? draw.oneOf([1, 3, limit / 2, 2 * limit]) : 1;
+      for (const side of [...sides, reloaded]) write(side, caller, count);
+      const [newest, fair, kept] = sides.map(idsOf);
+      expect(kept).toEqual(expect.arrayContaining(newest));
+      // Versions 6 and 7 may break a tie between the largest shares differently, so compare only quiet
+      // callers' keys, in windows where those are below the fair part.
+      expect(kept).toEqual(expect.arrayContaining(fair.filter((id) => limit > 20 && Number.parseInt(id, 10) >= 10)));
+      expect(kept.length).toBeLessThanOrEqual(2 * limit);
+      // The mark of a window is not stored, and must not affect what it keeps.
+      expect(idsOf(reloaded)).toEqual(kept);
+      reloaded = reloaded.reloaded();
+    }
+  });
+
+  test('a window follows a change of its size', () => {
+    const side = tenant(60, 7);
+    write(side, ada, 2);
+    write(side, eve, 100);
+    for (const idempotencyWindow of [20, 50, 10]) {
+      side.do('SetQuota', { idempotencyWindow });
+      write(side, eve, 60);
+      expect(counts(side, ada, eve)).toEqual([2, idempotencyWindow]);
+    }
+  });
 });

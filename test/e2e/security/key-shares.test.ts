@@ -33,4 +33,12 @@ test("neither another user nor visitors evict a user's idempotency keys, also af
   await flood('after');
   expect(await write(ada, 'of ada')).toEqual(adas);
   expect(await write(bob, 'of bob')).not.toEqual(bobs);
+
+  // The window is full of other callers' keys, and a batch of its size is still recognised as a whole.
+  const batch = async () => {
+    const positions = [];
+    for (let i = 0; i < 6; i++) positions.push(await write(bob, `batch ${i}`));
+    return positions;
+  };
+  expect(await batch()).toEqual(await batch());
 });

@@ -89,6 +89,8 @@ export const copyWindow = (window: IdempotencyWindow, edit: Edit): IdempotencyWi
   usedBytes: window.usedBytes,
   excessBytes: window.excessBytes,
   oldestUs: window.oldestUs,
+  markKey: window.markKey,
+  outcomesBeforeMark: window.outcomesBeforeMark,
   digest: window.digest.copy(),
 });
 

@@ -2,6 +2,7 @@ import { assert } from '@kimberlite/base';
 import { idempotencyWindowMin } from '@kimberlite/language';
 import { Digest } from '@kimberlite/language/packed';
 import type { Edit } from '../storage/collections/ordered-map.ts';
+import type { Cursor } from '../storage/collections/sorted-map.ts';
 import { ByteMap } from '../storage/pages/byte-map.ts';
 import { changeShare, type KeyShares, noShares } from './key-shares.ts';
 import { type OutcomeView, readOutcome, withoutShare } from './outcome-record.ts';
@@ -24,6 +25,12 @@ export interface IdempotencyWindow {
    * expired outcomes is needed.
    */
   oldestUs: number;
+  /**
+   * A place among the keys of `outcomes`, and the number of outcomes before it. `keyOfNewest` counts from there, so the two
+   * affect only its speed, and are not stored.
+   */
+  markKey: string;
+  outcomesBeforeMark: number;
   readonly digest: Digest;
 }
 
@@ -39,6 +46,8 @@ export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWin
     usedBytes: 0,
     excessBytes: 0,
     oldestUs: 0,
+    markKey: '',
+    outcomesBeforeMark: 0,
     digest: new Digest(),
   };
 }
@@ -74,6 +83,35 @@ export function oldestOutcome({ outcomes }: IdempotencyWindow): OutcomeView | un
   return memory === null ? undefined : readOutcome(memory, at);
 }
 
+/**
+ * The key in `outcomes` of the oldest of the newest `count` outcomes. It counts from the nearest of the window's two
+ * ends and its mark.
+ */
+export function keyOfNewest({ outcomes, markKey, outcomesBeforeMark }: IdempotencyWindow, count: number): string {
+  const index = outcomes.size - count;
+  assert(count > 0 && index >= 0, 'a window has the outcomes that are counted');
+  const fromMark = index - outcomesBeforeMark;
+  const distance = Math.min(Math.abs(fromMark), index, count - 1);
+  if (distance === index) return keyAfter(outcomes.ascend(), distance);
+  if (distance === count - 1) return keyAfter(outcomes.descend(), distance);
+  return fromMark >= 0
+    ? keyAfter(outcomes.ascend(markKey), distance)
+    : keyAfter(outcomes.descend(markKey), distance - 1);
+}
+
+function keyAfter(cursor: Cursor<OutcomeView>, steps: number): string {
+  for (let step = 0; step < steps; step++) cursor.next();
+  assert(cursor.key !== undefined, 'the mark of a window counts the outcomes before it');
+  return cursor.key;
+}
+
+/** Like `keyOfNewest`, for a draft's own window. It moves the mark there, so that the next call takes few steps. */
+export function markNewest(window: IdempotencyWindow, count: number): string {
+  window.markKey = keyOfNewest(window, count);
+  window.outcomesBeforeMark = window.outcomes.size - count;
+  return window.markKey;
+}
+
 /** Yields the window's outcomes, oldest first. The window must not change meanwhile. */
 export function* outcomesOf(window: IdempotencyWindow): Generator<OutcomeView, undefined> {
   for (const at = window.outcomes.ascend(); at.key !== undefined; at.next()) yield at.value;
@@ -103,6 +141,7 @@ export function digestWithoutShares(window: IdempotencyWindow): Digest {
 export function addOutcome(window: IdempotencyWindow, outcome: OutcomeView, idKey: string, edit: Edit): void {
   const { positionKey, memory } = outcome;
   countInShare(window, outcome, 1, edit);
+  if (positionKey < window.markKey) window.outcomesBeforeMark += 1;
   window.usedBytes += outcome.bytes;
   window.excessBytes += excessOf(outcome);
   window.digest.add(hash.read(memory.data, outcome.to));
@@ -112,10 +151,12 @@ export function addOutcome(window: IdempotencyWindow, outcome: OutcomeView, idKe
 }
 
 export function removeOutcome(window: IdempotencyWindow, outcome: OutcomeView, edit: Edit): void {
+  const { positionKey } = outcome;
   countInShare(window, outcome, -1, edit);
+  if (positionKey < window.markKey) window.outcomesBeforeMark -= 1;
   window.usedBytes -= outcome.bytes;
   window.excessBytes -= excessOf(outcome);
   window.digest.subtract(hash.read(outcome.memory.data, outcome.to));
   window.ids = window.ids.delete(outcome.idKey, edit);
-  window.outcomes = window.outcomes.delete(outcome.positionKey, edit);
+  window.outcomes = window.outcomes.delete(positionKey, edit);
 }

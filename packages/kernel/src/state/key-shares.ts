@@ -111,5 +111,12 @@ function firstAfter({ records }: KeyShares, prefix: string): string | undefined 
 export const largestShare = (shares: KeyShares, measure: Measure): string | undefined =>
   firstAfter(shares, kinds[measure])?.slice(intKeyBytes);
 
+/** Yields the shares that hold more than one key, the largest first as rounded by `rankOf`. */
+export function* sharesByKeys({ records }: KeyShares): Generator<string, undefined> {
+  for (const at = records.ascend(kinds.keys); at.key?.startsWith(kinds.keys) === true; at.next())
+    yield at.key.slice(kinds.keys.length + intKeyBytes);
+  return undefined;
+}
+
 export const oldestPositionKey = (shares: KeyShares, share: string): string | undefined =>
   firstAfter(shares, kinds.outcome + share);

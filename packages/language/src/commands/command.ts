@@ -45,7 +45,7 @@ export interface Quotas {
   readonly quotaTables?: number;
   /** Maximum commands applied per second of cluster time. Each command in a transaction counts. */
   readonly quotaCommandsPerSecond?: number;
-  /** Maximum idempotency keys remembered, each for up to a day. Needs protocol version 2. @default 1000000 */
+  /** How many of the newest idempotency keys are kept, each for up to a day. Needs protocol version 2. @default 1000000 */
   readonly idempotencyWindow?: number;
 }
 

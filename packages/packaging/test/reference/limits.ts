@@ -105,7 +105,7 @@ See also [Known limitations](guarantees.md#known-limitations).`,
     ),
     section(
       'Idempotency keys',
-      'A [key](commands.md#idempotency-keys) is forgotten when it is too old, or too many newer ones have arrived. A full [budget](../operations/sizing.md#the-budget) evicts keys early, down to 16,384 for a tenant, or fewer if their results are large.',
+      "A [key](commands.md#idempotency-keys) is forgotten when it is too old, or too many newer ones have arrived. The older keys of callers that a flood would displace are kept in addition, so a tenant holds at most twice its number. A full [budget](../operations/sizing.md#the-budget) evicts keys early, down to a tenant's newest 16,384, or fewer if their results are large.",
       {
         Age: us(data.idempotencyAgeMaxUs),
         'Keys of a tenant (`idempotencyWindow`)': count(data.idempotencyWindowDefault),

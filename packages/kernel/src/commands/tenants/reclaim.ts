@@ -7,7 +7,7 @@ import { guaranteedBytes, type IdempotencyWindow } from '../../state/idempotency
 import { effectiveBudgetBytes, type KernelState, reclaimableBytes } from '../../state/state.ts';
 import type { OrderedMap } from '../../storage/collections/ordered-map.ts';
 import { releaseHistory } from '../rows/record-change.ts';
-import { evictOutcome } from './evict-outcomes.ts';
+import { budgetEvictor } from './evict-outcomes.ts';
 
 // From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They
 // give it back when rows need it, so they never cause a write to be refused: history first, and the largest holder
@@ -75,11 +75,12 @@ function reclaimIds(draft: Draft, bytes: number): void {
   if (tenantId === undefined) return;
   changeWindow(draft, tenantId, (window) => {
     const bytesMax = window.usedBytes - bytes;
+    const evict = budgetEvictor(draft, window);
     for (; reclaimed < reclaimedIdsPerOp && window.usedBytes > bytesMax; reclaimed++) {
       const spare = spareBytes(window);
       if (spare === 0) return;
       // Evict by size if large results make up most of the reclaimable bytes, and otherwise by number of keys.
-      evictOutcome(draft, window, 2 * window.excessBytes > spare ? 'excessBytes' : 'keys');
+      evict(2 * window.excessBytes > spare ? 'excessBytes' : 'keys');
     }
   });
   draft.counters.changedBytes += (reclaimed - spent.reclaimed) * outcomeOverheadBytes;
