@@ -233,7 +233,10 @@ export const features = {
    * in addition.
    */
   'whole-windows': 7,
-  /** A checkpoint is also due when replaying the ops since the last one would take too much work. */
+  /**
+   * A checkpoint is also due when replaying the ops since the last one would take too long, and a replica can ask for
+   * one before it stops.
+   */
   'bounded-replay': 7,
   /**
    * Without an edition, a timer whose mutation rejects does not count as failed. Neither it nor a timer that its

@@ -97,6 +97,8 @@ export const checkpointPartsMax = 131_072;
  */
 export const checkpointIntervalOpsDefault = 16_384;
 export const checkpointIntervalBytes = 67_108_864;
+/** From protocol version 7, a checkpoint is also due when replaying the ops since the last would take this long. */
+export const replayUsMax = 5_000_000;
 
 /** Maximum nesting depth of JSON values and query conditions. Bounds all recursion over them. */
 export const nestingMax = 32;

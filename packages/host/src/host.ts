@@ -31,6 +31,7 @@ import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } fro
 import type { SpareSpace } from './memory/spare-space.ts';
 import { ArchiveHold } from './monitors/archive-hold.ts';
 import { Monitors } from './monitors/monitors.ts';
+import { ReplayLength } from './monitors/replay-length.ts';
 import { type Loading, loadingOf, operatorProblem } from './monitors/progress-log.ts';
 import { statusRow } from './monitors/status-row.ts';
 import type { SyncProgress } from './monitors/sync-progress.ts';
@@ -61,6 +62,7 @@ export class Host<State> {
   private readonly clients: ClientIntake<State>;
   private readonly effects: EffectRunner<State>;
   private readonly monitors: Monitors<State>;
+  private readonly replayLength: ReplayLength<State>;
   private replica: Replica<State> | undefined;
   private log: Log | undefined;
   private timing: Partial<Timing>;
@@ -104,6 +106,7 @@ export class Host<State> {
     this.spareSpace = this.monitors.spareSpace;
     this.archiveHold = new ArchiveHold(context, this.spareSpace);
     this.sync = this.monitors.sync;
+    this.replayLength = new ReplayLength(context);
     this.effects = new EffectRunner({
       scrub: this.monitors.scrub,
       sync: this.sync,
@@ -304,6 +307,16 @@ export class Host<State> {
     return this.clients.handover;
   }
 
+  /**
+   * Has the cluster take a checkpoint if this replica would otherwise replay much after a restart. It keeps serving, and
+   * `stop` should follow once the result is no longer pending.
+   * @internal
+   */
+  checkpointBeforeStop(): { readonly isPending: boolean } {
+    if (this.replica === undefined || this.phase !== 'running') return { isPending: false };
+    return this.replayLength.beforeStop(this.replica);
+  }
+
   /** Asks another replica to become the primary. This one continues as a backup. */
   transfer(): { readonly ok: true } | { readonly ok: false; readonly reason: string } {
     if (this.replica === undefined || this.phase !== 'running') {
@@ -466,7 +479,9 @@ export class Host<State> {
   /**
    * Records how long applying took. The replica cannot time that itself, because it reads the clock only once per step.
    */
-  private noteApplied({ shares, intake, now }: Replica<State>): void {
+  private noteApplied(replica: Replica<State>): void {
+    this.replayLength.noteApplied(replica);
+    const { shares, intake, now } = replica;
     if (!shares.hasSlowCallers || now >= intake.sharedUntilUs) return;
     const endUs = this.ports.clock.read().monotonicUs;
     shares.noteApplied((endUs - now) / 1000, endUs / 1000);

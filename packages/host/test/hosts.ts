@@ -31,6 +31,8 @@ interface HostsOptions {
   readonly absent?: readonly number[];
   /** How far a replica's wall clock is ahead. */
   readonly clockErrorMs?: (replica: number) => number;
+  /** The time that a replica has spent computing, which advances only its monotonic clock. */
+  readonly computedMs?: (replica: number) => number;
   readonly checkpointInterval?: number;
   readonly scrubPositions?: ScrubPositions;
   readonly logHistory?: (replica: number) => LogHistoryStore;
@@ -196,7 +198,7 @@ export class Hosts {
     });
   }
 
-  private ports(replica: number, { old = [], absent = [], clockErrorMs, heap }: HostsOptions): Ports {
+  private ports(replica: number, { old = [], absent = [], clockErrorMs, computedMs, heap }: HostsOptions): Ports {
     let lastSent = '';
     const timers = new Map<string, () => void>();
     const diskWork = (work: () => void): void =>
@@ -231,7 +233,9 @@ export class Hosts {
       },
       clock: {
         read: () => ({
-          monotonicUs: this.nowMs * 1000 + this.usPerRead * (this.disks[replica]?.completed.readNow ?? 0),
+          monotonicUs:
+            (this.nowMs + (computedMs?.(replica) ?? 0)) * 1000 +
+            this.usPerRead * (this.disks[replica]?.completed.readNow ?? 0),
           realtimeUs: 1.7e15 + (this.nowMs + (clockErrorMs?.(replica) ?? 0)) * 1000,
         }),
       },

@@ -1,4 +1,5 @@
 export { epochOf, type Quorums, quorumsOf, viewsPerEpoch } from '@kimberlite/base';
+export { intervalScale } from './checkpoint/schedule.ts';
 export { clockDisagreesWith } from './clock/agreement.ts';
 export { clockProblem, type ClockProblem, logTimeUs } from './clock/log-time.ts';
 export { clockStepUsMax } from './clock/read-clock.ts';

@@ -2,6 +2,7 @@ import { assert, epochOf, replicasMax, unreachable } from '@kimberlite/base';
 import { considerErasure } from './checkpoint/erasure.ts';
 import { onCheckpointTimer, onCheckpointWritten } from './checkpoint/handlers.ts';
 import { renewHold } from './checkpoint/holds.ts';
+import { onRequestNewCheckpoint, onShortenReplay } from './checkpoint/shorten-handlers.ts';
 import { onPing, onPong, sendPings } from './clock/handlers.ts';
 import { readClock } from './clock/read-clock.ts';
 import { onAuditTimer } from './divergence/audit-handlers.ts';
@@ -159,6 +160,8 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
       return proposeSystemOp(r, { type: 'command', body: event.body });
     case 'checkpoint-wanted':
       return proposeSystemOp(r, { type: 'checkpoint' });
+    case 'shorten-replay':
+      return onShortenReplay(r);
     case 'checkpoint-space':
       return onCheckpointSpace(r, event);
     case 'client-left':
@@ -224,6 +227,8 @@ function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
       return onRepairPrepare(r, m);
     case 'request-checkpoint':
       return onRequestCheckpoint(r, m);
+    case 'request-new-checkpoint':
+      return onRequestNewCheckpoint(r, m);
     case 'checkpoint-offer':
       return onCheckpointOffer(r, m);
     case 'request-checkpoint-part':

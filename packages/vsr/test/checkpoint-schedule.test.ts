@@ -15,7 +15,7 @@ function firstCheckpoint(inForce: number, stateMiB: number, bodyLengthBytes: num
   const header = { ...rootHeader(cluster, sha256Hasher), bodyLengthBytes };
   while (replica.checkpointing.schedule.op === 0) {
     header.op = toOp(header.op + 1);
-    considerCheckpoint(replica, header, false);
+    considerCheckpoint(replica, header, false, { changedBytes: 0, replayUs: 0 });
   }
   return replica.checkpointing.schedule.op;
 }

@@ -125,6 +125,7 @@ export const peerMessage: fc.Arbitrary<Message> = fc.oneof(
     from,
     offers: fc.array(fc.record({ ref: checkpointRef, stable: fc.boolean() }), { maxLength: 2 }),
   }),
+  fc.record({ type: of('request-new-checkpoint'), from, op }),
   fc.record({ type: of('request-segments'), from, names: fc.array(id) }),
   fc.record({ type: of('segments'), from, segments: fc.array(fc.uint8Array()), lacking: fc.array(id) }),
   fc.record({ type: of('request-checkpoint-part'), from, checksum: id, part: fc.nat(checkpointPartsMax) }),

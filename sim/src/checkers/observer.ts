@@ -88,6 +88,7 @@ function messageListenersOf(
     'request-prepare': [],
     'repair-prepare': [],
     'request-checkpoint': [],
+    'request-new-checkpoint': [],
     'checkpoint-offer': [],
     'request-checkpoint-part': [],
     'checkpoint-part': [],

@@ -52,6 +52,7 @@ export function describeMessage(message: Message): string {
     case 'request-read-index':
     case 'read-index':
     case 'request-checkpoint':
+    case 'request-new-checkpoint':
     case 'checkpoint-offer':
     case 'request-checkpoint-part':
     case 'checkpoint-part':

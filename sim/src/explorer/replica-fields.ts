@@ -126,6 +126,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   checkpoint: state,
   checkpointing: resetPartly('no world reaches a checkpoint, so the distance to it is irrelevant', (r) => {
     r.checkpointing.schedule = { op: 0, bytes: 0 };
+    r.checkpointing.uncapturedUs = 0;
   }),
   segments: same('the state machine has no segments'),
   space: same('only a host limits it'),

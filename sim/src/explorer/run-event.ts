@@ -342,6 +342,7 @@ function claimedLogView(message: Message): number {
     case 'request-prepare':
     case 'repair-prepare':
     case 'request-checkpoint':
+    case 'request-new-checkpoint':
     case 'checkpoint-offer':
     case 'request-checkpoint-part':
     case 'checkpoint-part':

@@ -102,6 +102,8 @@ export function describePeerMessage(message: Message): MessageSummary {
     }
     case 'request-checkpoint':
       return summary('repair', type, {});
+    case 'request-new-checkpoint':
+      return summary('repair', type, { op: message.op });
     case 'checkpoint-offer': {
       const texts = message.offers.map(({ ref, stable }) => `op ${ref.header.op}${stable ? ', a quorum has it' : ''}`);
       return summary('repair', type, { op: message.offers[0]?.ref.header.op ?? 0, detail: listed(texts) });

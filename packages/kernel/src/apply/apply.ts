@@ -251,6 +251,11 @@ export class Batch {
     return this.draft.counters.changedBytes;
   }
 
+  /** The units of work of the commands so far, beyond a fixed cost for each. It is equal on every replica. */
+  get work(): number {
+    return this.draft.counters.work;
+  }
+
   /** The tables after the commands so far. They are valid until the next one. */
   get tables(): KernelState['tables'] {
     return this.draft.tables;

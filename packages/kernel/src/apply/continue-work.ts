@@ -6,6 +6,7 @@ import { continueProjection } from '../commands/schema/apply-projection.ts';
 import { commandWeight } from '../commands/tenants/command-weight.ts';
 import { alertOfWork } from '../commands/tenants/quota-alerts.ts';
 import type { Draft } from '../draft/draft.ts';
+import { countBuiltRows } from '../indexes/background-build.ts';
 import type { BuildTurns, Unfinished } from '../state/derived.ts';
 
 // Decides which background build advances after a command, and how far. Building a large index at once would stall
@@ -22,6 +23,7 @@ function earnedRows(command: LoggedCommand, outcome: Outcome): number {
 }
 
 function advance(draft: Draft, { kind, key }: Unfinished, rowsMax: number): void {
+  countBuiltRows(draft, rowsMax);
   // A build's key starts with its tenant's id.
   alertOfWork(draft, intOfKey(key), () => {
     if (kind === 'index') continueIndex(draft, draft.indexOf(key), rowsMax);

@@ -21,6 +21,11 @@ export class WorkCounters {
    * when a checkpoint is due, so it must be equal on every replica.
    */
   changedBytes = 0;
+  /**
+   * The units of work (see `bulkWorkMax`) of all the draft's commands and background builds. Like `changedBytes`, it
+   * decides when a checkpoint is due.
+   */
+  work = 0;
 
   constructor(spent: Spent) {
     this.spent = spent;

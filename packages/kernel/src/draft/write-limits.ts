@@ -96,6 +96,7 @@ export const rowsWork = (table: TableState, rows: number, bytes: number): number
  * `bulkWorkMax`.
  */
 export function surcharge(draft: Draft, work: number): void {
+  draft.counters.work += work;
   const before = spentNow(draft);
   const writes = {
     ...before,
@@ -106,6 +107,7 @@ export function surcharge(draft: Draft, work: number): void {
 }
 
 export function spend(draft: Draft, work: number, returnedBytes = 0): void {
+  draft.counters.work += work;
   const before = spentNow(draft);
   const writes = {
     opWork: before.opWork + work,

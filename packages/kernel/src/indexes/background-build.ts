@@ -33,12 +33,21 @@ export function fill(
   return undefined;
 }
 
+/** The work that is counted for each row of a build. It covers a row of a text index, and a tested constraint. */
+const builtRowWork = 16;
+
+/** Counts a slice of a build as work. The bytes that it writes are not enough, because a slice may only read. */
+export function countBuiltRows(draft: Draft, rows: number): void {
+  draft.counters.work += builtRowWork * rows;
+}
+
 /** Reserves the rows that a new index or projection processes immediately. The rest is built in slices. */
 export function rowsAtOnce(draft: Draft, table: TableState): number {
   const spent = draft.spentInOp;
   const rows = Math.min(table.rows.size, workRowsMax, workRowsPerOp - spent.filled);
   draft.counters.spent = { ...spent, filled: spent.filled + rows };
   assert(rows >= 0, 'an op stays within its build limit');
+  countBuiltRows(draft, rows);
   return rows;
 }
 

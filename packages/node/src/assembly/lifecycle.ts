@@ -6,6 +6,7 @@ import type { RunningNode } from './running-node.ts';
 import { version } from '../platform/version.ts';
 import { announceHandover } from '../zones/announce-handover.ts';
 import { finishAttempts } from '../zones/finish-attempts.ts';
+import { checkpointBeforeStop } from './checkpoint-before-stop.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 import { startWarmUp } from './warm-up-part.ts';
 
@@ -106,7 +107,11 @@ async function stop(node: NodeAssembly): Promise<void> {
   const untilMs = performance.now() + 2 * graceMs;
   node.zones.stop();
   const drained = Promise.race([node.webhook.drain(), expire(Math.min(graceMs, closeMaxMs))]);
-  await finishAttempts(node.host, node.logger, node.hasTestClock ? 0 : graceMs);
+  const waitMs = node.hasTestClock ? 0 : graceMs;
+  await Promise.all([
+    finishAttempts(node.host, node.logger, waitMs),
+    checkpointBeforeStop(node.host, node.logger, waitMs),
+  ]);
   node.logger.write('info', 'stopping: handing over', {});
   await announceHandover(node.host, node.peers, untilMs - graceMs - performance.now());
   node.clients.refuseNew();

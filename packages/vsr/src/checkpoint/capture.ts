@@ -6,13 +6,13 @@ import { writeSegmented, writesSegments } from '../segments/encode.ts';
 import { copySessions } from '../sessions/state.ts';
 import { countCapture } from '../space/state.ts';
 import { encodeContent } from './content.ts';
-import { advanceSchedule } from './schedule.ts';
+import { advanceSchedule, type OpCost } from './schedule.ts';
 import { dueMax } from './state.ts';
 
 /** Captures a checkpoint after an applied op if a regular one is due or the op requested an extra one. */
-export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extra: boolean, changedBytes = 0): void {
+export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extra: boolean, cost: OpCost): void {
   const c = r.checkpointing;
-  const due = advanceSchedule(r, header, changedBytes);
+  const due = advanceSchedule(r, header, cost);
   if (due) c.passedSinceStable += 1;
   // Add the op to `due`, the checkpoints that wait for a quorum, only if no quorum is known to have this checkpoint or
   // a later one. A full `due` list blocks prepares, so an old checkpoint in it would stall a new primary that is
@@ -24,6 +24,8 @@ export function considerCheckpoint<S>(r: Replica<S>, header: PrepareHeader, extr
 function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
   assert(r.execution.partial === null, 'a checkpoint holds no part of an op');
   const c = r.checkpointing;
+  c.capturedOp = header.op;
+  c.uncapturedUs = 0;
   const [newest] = c.refs;
   if (newest !== undefined && header.op <= newest.header.op && !isRewrittenAt(r, header.op)) return;
   if (c.waiting !== null) r.mark('checkpoint-overtaken');

@@ -50,8 +50,8 @@ export interface CheckpointSchedule {
   /** Op of the last regular checkpoint; 0 for none. */
   readonly op: number;
   /**
-   * Bytes of prepare bodies applied since `op`. With segments, an op counts as the bytes of state that it changed, if
-   * that is more.
+   * Bytes of prepare bodies applied since `op`. With segments, an op counts as the bytes of state that it changed, or
+   * the equivalent of its work, if that is more (see `schedule.ts`).
    */
   readonly bytes: number;
 }

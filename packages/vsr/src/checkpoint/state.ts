@@ -29,6 +29,15 @@ export interface Checkpointing<S> {
   /** Ops between two regular checkpoints of a small state (see `schedule.ts`). Never changes. */
   readonly interval: number;
   schedule: CheckpointSchedule;
+  /** The op of the latest checkpoint that this boot has captured, regular or extra, or 0. */
+  capturedOp: number;
+  /**
+   * About how long replaying the ops after `capturedOp` would take. It is local: for a state without segments, the host
+   * adds the times that it measures.
+   */
+  uncapturedUs: number;
+  /** The view in which this primary last proposed a checkpoint to shorten a replay, and its head at that time. */
+  shortening: { readonly view: number; readonly head: number } | null;
   /** Ops of applied regular checkpoints that are not known to be stable, ascending. At most `dueMax`. */
   due: readonly number[];
   /** The next capture to write. A newer capture replaces it. */
@@ -93,6 +102,9 @@ export function createCheckpointing<S>(options: {
   return {
     interval,
     schedule: { op: 0, bytes: 0 },
+    capturedOp: 0,
+    uncapturedUs: 0,
+    shortening: null,
     due: [],
     waiting: null,
     writing: null,

@@ -97,7 +97,8 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): voi
   assert(header.timestamp > r.execution.appliedTimestamp, () => `the timestamp does not increase at op ${header.op}`);
   const batch = decodeBatch(prepareBody(prepare));
   assert(batch.ok, () => `op ${header.op} is committed but holds no batch`);
-  const { effects, versionBefore, changedBytes, wantsCheckpoint } = applyBatch(r, header, batch.value, defers);
+  const progress = applyBatch(r, header, batch.value, defers);
+  const { effects, versionBefore, wantsCheckpoint } = progress;
   assert(r.versions.inForce >= versionBefore, 'an op never lowers the protocol version');
   markEarlierDeletions(r, header.op, versionBefore);
   const extraCheckpoint = markErasure(r, header, wantsCheckpoint) || startsConversion(r, versionBefore);
@@ -115,7 +116,7 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): voi
   }
   reportState(r, header.op);
   answerMemberChanges(r, header.op);
-  considerCheckpoint(r, header, extraCheckpoint, changedBytes);
+  considerCheckpoint(r, header, extraCheckpoint, progress);
   considerCompaction(r);
   forgetBehind(r, header.op);
 }
@@ -131,7 +132,14 @@ function applyBatch<S>(
   const { partial, appliedTimestamp } = execution;
   const progress: OpProgress =
     partial === null
-      ? { next: 0, effects: [], versionBefore: r.versions.inForce, changedBytes: 0, wantsCheckpoint: false }
+      ? {
+          next: 0,
+          effects: [],
+          versionBefore: r.versions.inForce,
+          changedBytes: 0,
+          replayUs: 0,
+          wantsCheckpoint: false,
+        }
       : { ...partial, effects: [...partial.effects] };
   if (partial !== null) r.state = partial.state;
   execution.partial = null;
@@ -264,6 +272,7 @@ function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest
   r.state = applied.state;
   for (const effect of applied.effects) progress.effects.push(effect);
   progress.changedBytes += applied.changedBytes ?? 0;
+  progress.replayUs += applied.replayUs ?? 0;
   if (applied.dueChanged === true) r.intake.due.changed = true;
   if (applied.deleted === true) markDeletion(r, op);
   if (applied.compact === true) {

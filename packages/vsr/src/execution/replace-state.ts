@@ -50,7 +50,7 @@ export function replaceState<S>(r: Replica<S>, state: S): void {
   r.machine.discardExpansions?.();
   r.execution.partial = null;
   r.segments.prefetches.clear();
-  r.checkpointing.compactedAt = 0;
+  r.checkpointing.compactedAt = r.checkpointing.capturedOp = r.checkpointing.uncapturedUs = 0;
   r.audit.report = null;
   forgetReports(r, r.self);
   r.audit.auditor = r.machine.auditor?.() ?? null;

@@ -8,6 +8,7 @@ export interface OpProgress {
   readonly effects: unknown[];
   readonly versionBefore: number;
   changedBytes: number;
+  replayUs: number;
   /**
    * Set by a `limit` system op in this prepare. In the requests after it, work that may end early stops after about
    * this many rows.

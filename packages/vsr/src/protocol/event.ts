@@ -127,6 +127,8 @@ export type Event =
   | { readonly type: 'system-command'; readonly body: Uint8Array }
   /** Asks a serving primary to make every replica take a checkpoint. It may be dropped. */
   | { readonly type: 'checkpoint-wanted' }
+  /** A restart would replay too much, so the cluster should take a checkpoint. A backup asks its primary. */
+  | { readonly type: 'shorten-replay' }
   | ({ readonly type: 'checkpoint-space' } & SpaceReport)
   /**
    * A client's authorization has ended. Its requests that arrived out of order and wait for an earlier one must be

@@ -232,6 +232,13 @@ export interface RequestCheckpointMessage {
   readonly from: ReplicaId;
 }
 
+/** Asks the primary to commit a checkpoint after `op`, because the sender is about to stop. Since protocol version 7. */
+export interface RequestNewCheckpointMessage {
+  readonly type: 'request-new-checkpoint';
+  readonly from: ReplicaId;
+  readonly op: Op;
+}
+
 export interface CheckpointOffer {
   readonly ref: CheckpointRef;
   /** The sender knows that a replication quorum had this one. */
@@ -303,6 +310,7 @@ export type Message =
   | RequestPrepareMessage
   | RepairPrepareMessage
   | RequestCheckpointMessage
+  | RequestNewCheckpointMessage
   | CheckpointOfferMessage
   | RequestCheckpointPartMessage
   | CheckpointPartMessage

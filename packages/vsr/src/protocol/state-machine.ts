@@ -42,6 +42,11 @@ export interface Applied<State> {
    * nearer.
    */
   readonly changedBytes?: number;
+  /**
+   * About how long applying the request takes, in whole microseconds. It must be a formula that is equal on every
+   * replica, and not a measurement. With segments and protocol version 7, it brings the next checkpoint nearer.
+   */
+  readonly replayUs?: number;
   /** Requests an extra checkpoint at this op. */
   readonly checkpoint?: true;
   /** Requests that every replica delete the data that the newest stable checkpoint makes redundant. */

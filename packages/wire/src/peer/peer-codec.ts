@@ -74,6 +74,7 @@ const codes: { readonly [Type in MessageType]: number } = {
   segments: 21,
   'request-read-index': 22,
   'read-index': 23,
+  'request-new-checkpoint': 24,
 };
 const typeOfCode = new Map(Object.entries(codes).map(([type, code]) => [code, type as MessageType]));
 
@@ -259,6 +260,9 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
         .u32(message.part)
         .u8(message.bytes === null ? 0 : 1);
       return message.bytes === null ? [] : [message.bytes];
+    case 'request-new-checkpoint':
+      writer.u64(message.op);
+      return [];
     case 'request-segments':
       return [encodeNames(message.names)];
     case 'segments':
@@ -567,6 +571,8 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
       const [checksum, part] = [reader.id(), reader.part()];
       return { type, from, checksum, part, bytes: reader.partBytes() };
     }
+    case 'request-new-checkpoint':
+      return { type, from, op: reader.op() };
     case 'request-segments':
       return { type, from, names: reader.perSegment(() => reader.id()) };
     case 'segments': {

@@ -15,6 +15,7 @@ import {
   beginRestore,
   branchOf,
   budgetUseBytes,
+  bulkWork,
   callNotRun,
   type ParsedCommand,
   decoder,
@@ -72,6 +73,7 @@ import { asHalted, cutOutcome, isHaltedReply } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../legacy/version-1-outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { explainedReply, isPremature, needsUpgrade } from './premature-commands.ts';
+import { replayUsOf } from './replay-cost.ts';
 import { requestLoad, tenantOf } from './request-load.ts';
 import type { UsageMeter } from '../usage/usage-meter.ts';
 import type { WireError } from '../wire-error.ts';
@@ -124,6 +126,8 @@ interface Run {
   /** The total length of the cursors in the outcomes. Each may be as long as its row. */
   cursorBytes: number;
   changedBytes: number;
+  /** The units of work of the commands, which are equal on every replica. */
+  work: number;
   /** Whether a Checkpoint ran. An idempotent repeat does not count. */
   checkpoint: boolean;
   /** Whether a Compact ran. */
@@ -192,6 +196,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   }
   run.meter?.afterCommands();
   run.changedBytes += batch.changedBytes;
+  run.work += batch.work;
   run.state = batch.finish();
   for (; i < commands.length; i++) reject(run, callNotRun(), when);
   for (const effect of batch.effects) {
@@ -216,6 +221,7 @@ function applyQuery(run: Run, command: QueryCommand, when: When, session: Sessio
   const spend = (rows: number, bytes: number): void => {
     const spent = { ...before, examined: examined + rows, answerBytes: answerBytes + bytes };
     run.state = { ...run.state, spent };
+    run.work += rows + bytes * bulkWork.decodedByte;
   };
   const asked = command.query;
   applyValid(run, [{ ...command, query: { ...asked, explain: true } }], when, session);
@@ -297,6 +303,7 @@ function apply(
     effects: [],
     cursorBytes: 0,
     changedBytes: 0,
+    work: 0,
     checkpoint: false,
     compact: false,
     deleted: false,
@@ -327,6 +334,7 @@ function apply(
     reply,
     effects: run.effects,
     changedBytes: run.changedBytes,
+    replayUs: replayUsOf(request.body.length, run),
   };
   if (stable !== undefined && stable.storedReply !== reply) applied.storedReply = stable.storedReply;
   if (hasNewerCommand) {

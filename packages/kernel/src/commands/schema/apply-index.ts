@@ -9,6 +9,7 @@ import {
   fill,
   noteProgress,
   noteRuns,
+  countBuiltRows,
   rowsAtOnce,
   unlistBuild,
 } from '../../indexes/background-build.ts';
@@ -131,6 +132,7 @@ export function addIndex(
     entryBytes: 0,
   };
   const rowsMax = search ? workRowsMax : rowsAtOnce(draft, table);
+  if (search) countBuiltRows(draft, Math.min(table.rows.size, rowsMax));
   const slice = sliceOf(draft, table, index, rowsMax, workRowsPerOp);
   let indexedRows = 0;
   const take = (rowKey: string, row: StoredRow): Failure => {
