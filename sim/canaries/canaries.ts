@@ -11,6 +11,7 @@ import { divergence } from './divergence.ts';
 import { execution } from './execution.ts';
 import { inFunctions } from './functions.ts';
 import { gateway } from './gateway.ts';
+import { limits } from './limits.ts';
 import { liveQueries } from './live-queries.ts';
 import { liveness } from './liveness.ts';
 import { lostHeads } from './lost-head.ts';
@@ -46,6 +47,7 @@ export const canaries: readonly Canary[] = [
   ...liveQueries,
   ...tickets,
   ...accounts,
+  ...limits,
   ...availability,
   ...model,
   ...membership,

@@ -35,6 +35,10 @@ export interface RunPlan {
   readonly giveUpUs: number;
   /** Ops between two checkpoints. */
   readonly checkpointInterval: number;
+  /** Multiplies what the kernel counts for replaying a request, so that checkpoints become due by that. @default 1 */
+  readonly replayCostFactor?: number;
+  /** If set, several callers send keyed writes to a tenant whose idempotency window has this size. */
+  readonly keyWindow?: number;
   /** Each boot takes one of these as its `cacheBytes`. By default the cache holds everything. */
   readonly cachesBytes?: readonly number[];
   /** If set, the run begins on disks of this size, fills them and frees them again. */

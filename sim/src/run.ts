@@ -8,6 +8,7 @@ import { Harness } from './run/harness.ts';
 import { runLivenessPhase } from './run/liveness-phase.ts';
 import { resultOf, type RunResult } from './run/result.ts';
 import { reportStall } from './run/stall.ts';
+import { KeyedBatches } from './workloads/keyed-batches.ts';
 import { simTenant } from './workloads/workload.ts';
 
 export type { RunResult, RunStats } from './run/result.ts';
@@ -38,6 +39,8 @@ function runPhases(harness: Harness, options: RunOptions): void {
   for (const client of harness.liveClients) client.start();
   const { requestsPerSecond } = harness.plan.workload;
   if (requestsPerSecond !== undefined) harness.gatewayCalls.start(requestsPerSecond, workload);
+  const { keyWindow } = harness.plan;
+  if (keyWindow !== undefined) new KeyedBatches(cluster, keyWindow).start(() => workload.running);
   harness.viewChangesBefore = cluster.progress.counts.viewChanges;
   fleet?.start();
   if (harness.plan.diskBytes !== undefined) runFullDiskPhase(harness, harness.plan.diskBytes);

@@ -34,7 +34,7 @@ describe('the canary list', () => {
   test('every pitfall has a canary or a reason why not, and every canary a pitfall', () => {
     const known = pitfalls();
     expect(new Set(known).size).toBe(known.length);
-    expect(new Set(known.map((id) => Number.parseInt(id, 10))).size).toBe(107);
+    expect(new Set(known.map((id) => Number.parseInt(id, 10))).size).toBe(109);
     const planted = new Set(canaries.map(({ id }) => pitfallOf(id)));
     const excused = new Set(notPlanted.map(({ pitfall }) => pitfall));
     expect(known.filter((id) => planted.has(id) === excused.has(id))).toEqual([]);

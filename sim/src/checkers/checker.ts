@@ -57,6 +57,8 @@ const checkerNames = [
   'pipeline-bound',
   'effects',
   'replay',
+  'replay-bound',
+  'key-window',
   'performance',
   'divergence',
   'watch',

@@ -1,5 +1,6 @@
 import { idempotencyAgeMaxUs, idempotencyWindowMin, isCrowdedOut, type Outcome, validate } from '@kimberlite/kernel';
 import { retriedKeyPrefix } from '../workloads/accounts.ts';
+import { keyTenant } from '../workloads/keyed-batches.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { LedgerView, LedgerEntry } from './ledger.ts';
 
@@ -91,6 +92,8 @@ export function idempotency(ledger: LedgerView, fail: Fail): Checker {
         fail('idempotency', `the outcome at position ${position}, op ${op}, reports a different place in the log`);
       return;
     }
+    // The checker `key-window` follows the keys of this tenant, whose window is small enough to forget them.
+    if (command['tenantId'] === keyTenant) return;
     const what = (): string => `idempotency key ${id} at position ${position}, op ${op},`;
     const window = windowOf(command);
     // Normalize the command, because encodings differ in what they leave out, such as an empty list of preconditions.

@@ -16,6 +16,7 @@ import { gateway } from './gateway.ts';
 import { Groups } from './groups.ts';
 import { idempotency } from './idempotency.ts';
 import { jobs } from './jobs.ts';
+import { keyWindow } from './key-window.ts';
 import { Ledger } from './ledger.ts';
 import { liveQueries } from './live-queries.ts';
 import { issueOrder, logOrder } from './log-order.ts';
@@ -34,6 +35,7 @@ import { Relations } from './relations.ts';
 import { releases } from './releases.ts';
 import { replacement } from './replacement.ts';
 import { replay } from './replay.ts';
+import { replayBound } from './replay-bound.ts';
 import { replies } from './replies.ts';
 import { Requests } from './requests.ts';
 import { segments } from './segments.ts';
@@ -89,7 +91,13 @@ export function createCheckers(
     pipelineBound(fail),
     commits.checker,
     timestamps(groups, prepares, commits, ledger, fail),
-    ...models(() => [idempotency(ledger, fail), expiry(ledger, fail), documentReads(reference, fail)]),
+    ...models(() => [
+      idempotency(ledger, fail),
+      keyWindow(ledger, fail),
+      expiry(ledger, fail),
+      documentReads(reference, fail),
+    ]),
+    replayBound(ledger, fail),
     erasure(world, ledger, fail),
     segments(world, fail),
     ledger.checker,

@@ -26,6 +26,8 @@ export interface LedgerEntry {
   /** The state's incremental digest. The state hash also covers `budgetBytes`. */
   readonly digest: KernelState['digest'];
   readonly budgetBytes: number;
+  /** What the request counts towards the next checkpoint. */
+  readonly replayUs: number;
   /** The whole state's hash; only for ops at which replicas report it. */
   readonly stateHash: string | null;
 }
@@ -100,6 +102,7 @@ function entryOf(execution: Execution, index: number, before: number): LedgerEnt
     positionAfter: state.position,
     digest: state.digest,
     budgetBytes: state.budgetBytes,
+    replayUs: execution.applied.replayUs ?? 0,
     stateHash: request.op % stateHashInterval === 0 ? stateHash(state) : null,
   };
 }
@@ -293,6 +296,8 @@ export class Ledger {
     }
     if (!bytesEqual(replyOf(execution), entry.reply))
       fail('state-hash', `${who()}; replica ${replica} produces a different reply`);
+    if ((applied.replayUs ?? 0) !== entry.replayUs)
+      fail('replay-bound', `${who()}; replica ${replica} counts ${applied.replayUs} us, not ${entry.replayUs}`);
     if (applied.effects.length !== entry.effects.length) {
       fail('effects', `${who()}; replica ${replica} produces different effects`);
     }

@@ -84,6 +84,8 @@ export interface ClusterSetup {
   readonly seed: number;
   readonly nodes: number;
   readonly checkpointInterval: number;
+  /** Multiplies what the state machine counts for replaying a request. */
+  readonly replayCostFactor?: number | undefined;
   readonly scrubSeconds?: number;
   /** Each boot takes one of these as its `cacheBytes`. */
   readonly cachesBytes?: readonly number[] | undefined;
@@ -255,6 +257,10 @@ export class Cluster {
   /** The number of machines, running or not. */
   get nodes(): number {
     return this.machines.length;
+  }
+
+  get hasCostlyReplay(): boolean {
+    return this.setup.replayCostFactor !== undefined;
   }
 
   get checkpointInterval(): number {
@@ -494,10 +500,12 @@ export class Cluster {
     alive: () => boolean,
   ): StateMachine<KernelState> {
     const { runObserver } = this;
+    const { replayCostFactor } = this.setup;
     return {
       ...machine,
       apply: (state, request) => {
-        const applied = machine.apply(state, request);
+        let applied = machine.apply(state, request);
+        if (replayCostFactor) applied = { ...applied, replayUs: replayCostFactor * (applied.replayUs ?? 0) };
         if (!alive()) return applied;
         runObserver?.executed({ replica, request, applied });
         // Check the invariants only for the table kernel's state. An application's own state machine has a state of

@@ -46,11 +46,32 @@ const stopWithinUs = 8_000_000;
  */
 const handoverStepUsMax = 50_000;
 
+/** How often a stopping node looks whether its last checkpoint is stored, and how long it waits for that. */
+const lastCheckpointUs = { poll: 10_000, max: 2_000_000 } as const;
+
+/** Stops a node gracefully. If replays are costly in this run, it first waits for a checkpoint, as a real node does. */
+function handOverAndStop(world: FaultWorld, replica: number, forUs: number): ActionEffect {
+  const machine = world.cluster.machines[replica];
+  if (!world.cluster.hasCostlyReplay || machine?.power !== 'on' || machine.host === null)
+    return announceAndStop(world, replica, forUs);
+  const { host } = machine;
+  machine.input(() => {
+    const checkpoint = host.checkpointBeforeStop();
+    const poll = (waitedUs: number): void => {
+      if (machine.host !== host) return;
+      if (!checkpoint.isPending || waitedUs >= lastCheckpointUs.max) announceAndStop(world, replica, forUs);
+      else world.later(lastCheckpointUs.poll, () => poll(waitedUs + lastCheckpointUs.poll));
+    };
+    world.later(0, () => poll(0));
+  });
+  return 'waiting';
+}
+
 /**
- * Stops a node gracefully. A primary first announces its successor, and half of the time also transfers its role. These
+ * Before it stops, a primary announces its successor, and half of the time also transfers its role. These
  * choices are derived from `forUs`, so the action needs no further fields.
  */
-function handOverAndStop(world: FaultWorld, replica: number, forUs: number): ActionEffect {
+function announceAndStop(world: FaultWorld, replica: number, forUs: number): ActionEffect {
   const machine = world.cluster.machines[replica];
   const stepUs = forUs % handoverStepUsMax;
   if (machine?.power !== 'on' || machine.host?.status()?.role !== 'primary' || stepUs === 0)

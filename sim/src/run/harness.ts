@@ -12,6 +12,7 @@ import { type Feed, Watcher } from '../clients/watcher.ts';
 import { Cluster, type ClusterSetup } from '../environment/cluster.ts';
 import { simCluster } from '../environment/format-machines.ts';
 import { Scheduler } from '../environment/scheduler.ts';
+import { withNearLimits } from '../limits-plan.ts';
 import { Fleet } from '../moves/fleet.ts';
 import { FleetCheckers } from '../moves/fleet-checkers.ts';
 import { withMoves } from '../moves/moves-plan.ts';
@@ -71,7 +72,8 @@ export class Harness {
       planRun(new Scheduler(seed).random('plan'), options),
       options,
     );
-    const drawn = withSmallDisks(seed, new Scheduler(seed).random('disks plan'), stored, options);
+    const onDisks = withSmallDisks(seed, new Scheduler(seed).random('disks plan'), stored, options);
+    const drawn = withNearLimits(seed, new Scheduler(seed).random('limits plan'), onDisks, options);
     this.plan =
       options.moves === true
         ? withMoves(new Scheduler(seed).random('moves plan'), drawn, options)
@@ -110,6 +112,7 @@ export class Harness {
       credentialsOf,
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
+      replayCostFactor: plan.replayCostFactor,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
       cachesBytes: plan.cachesBytes,
       guardsSpace: plan.diskBytes !== undefined,

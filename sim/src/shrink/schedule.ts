@@ -97,6 +97,8 @@ const planShape: Shape<RunPlan> = objectOf<RunPlan>({
   watchers: optional(whole),
   giveUpUs: number,
   checkpointInterval: whole,
+  replayCostFactor: optional(whole),
+  keyWindow: optional(whole),
   cachesBytes: optional(listOf(whole, cachesMax)),
   diskBytes: optional(whole),
   hasArchiver: optional(flag),
