@@ -11,7 +11,7 @@ function apply(state, request) {
 }
 
 /** Syncs a backup over a link that carries one answer at a time. */
-function sync({ roundTripMs, msPerAnswer, nearRoundTripMs = roundTripMs }) {
+function sync({ roundTripMs, msPerAnswer, nearRoundTripMs = roundTripMs, busyMs = (_answer) => 0 }) {
   const cluster = new PagedCluster({ interval: 8, machine: () => ({ apply }) });
   const { backup } = cluster;
   cluster.isolate(backup);
@@ -23,7 +23,8 @@ function sync({ roundTripMs, msPerAnswer, nearRoundTripMs = roundTripMs }) {
     if (message.type !== 'segments') return false;
     freeAtMs = Math.max(freeAtMs, cluster.nowMs) + msPerAnswer;
     near ??= message.from;
-    const delayMs = freeAtMs - cluster.nowMs + (message.from === near ? nearRoundTripMs : roundTripMs);
+    const linkMs = freeAtMs - cluster.nowMs + (message.from === near ? nearRoundTripMs : roundTripMs);
+    const delayMs = linkMs + busyMs(seen.answers);
     seen.answers += 1;
     seen.segments += message.segments.length;
     seen.delayMsMax = Math.max(seen.delayMsMax, delayMs);
@@ -41,6 +42,13 @@ test('state sync fills a fast link with long round trips, and a nearer peer only
   const { answers, tookMs } = sync(far);
   expect(answers / (tookMs / 150)).toBeGreaterThan(8);
   expect(sync({ ...far, nearRoundTripMs: 30 }).tookMs).toBeLessThan(tookMs);
+});
+
+test('state sync fills a fast link although busy peers delay most answers', () => {
+  const busyMs = (answer) => (answer % 5 < 2 ? 0 : 150);
+  const { answers, tookMs } = sync({ roundTripMs: 40, msPerAnswer: 1, busyMs });
+  const meanMs = 40 + (150 * 3) / 5;
+  expect(answers / (tookMs / meanMs)).toBeGreaterThan(6);
 });
 
 test('state sync builds no long queue on a slow link, and fetches nothing twice', () => {

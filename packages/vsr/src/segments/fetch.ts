@@ -26,6 +26,8 @@ const extraRequestsMax = 28;
 const extraPerAnswer = 1 / 4;
 /** The delay that the extra requests may add to a link: half of the shortest failure timeout. */
 const queuedUsMax = 100_000;
+/** Late answers narrow the window only after their peer has given no prompt one for this long. */
+const lateUsMin = 1_000_000;
 /** The most answers from peers that may be waiting to be written. Answers that wait together share one disk sync. */
 const storingMax = 32;
 /** The most missing segments that the disk lists at once: enough to keep the requests and the disk busy. */
@@ -172,8 +174,9 @@ export function requeue(f: SegmentFetch, names: readonly Checksum[], phase: Want
 }
 
 /**
- * Ends a request that has been answered. An answer that is much slower than its peer's fastest shows that requests
- * queue, so more of them would only add delay.
+ * Ends a request that has been answered. If all of a peer's answers are much slower than its fastest, requests queue on
+ * the link, and more of them would only add delay. If only some are, a busy event loop has delayed them, and more
+ * requests keep the link in use meanwhile.
  */
 export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
   const f = r.segments.fetch;
@@ -184,8 +187,10 @@ export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
   // Widen the window of requests only if it was full. Otherwise a prompt answer does not show that the link can carry
   // more.
   const isFull = f.requests.length >= requestsUsual + Math.floor(f.extraRequests);
-  if (!isPrompt) f.extraRequests = Math.max(0, f.extraRequests - extraPerAnswer);
-  else if (isFull) f.extraRequests = Math.min(extraRequestsMax, f.extraRequests + extraPerAnswer);
+  if (isPrompt) f.promptUs = withTime(f.promptUs, request.peer, r.now);
+  const isQueued = r.now - (f.promptUs[request.peer] ?? 0) >= lateUsMin;
+  if (isQueued) f.extraRequests = Math.max(0, f.extraRequests - extraPerAnswer);
+  else if (isPrompt && isFull) f.extraRequests = Math.min(extraRequestsMax, f.extraRequests + extraPerAnswer);
   endRequest(f, request);
 }
 

@@ -76,6 +76,8 @@ export interface SegmentFetch {
   extraRequests: number;
   /** Each peer's shortest time from a request to its answer in this walk. */
   readonly fastestUs: Map<number, number>;
+  /** When each peer last answered a request almost as quickly as that. */
+  promptUs: TimesUs;
   /** The send time of each peer's latest request that timed out. */
   unanswered: TimesUs;
   /** When each peer last answered a request. */
@@ -209,6 +211,7 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
     requests: [],
     extraRequests: 0,
     fastestUs: new Map(),
+    promptUs: [],
     unanswered: [],
     answered: [],
     turn: 0,
