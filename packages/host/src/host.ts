@@ -488,7 +488,7 @@ export class Host<State> {
   }
 
   private drain(replica: Replica<State>): void {
-    const { packCheck, quorumHealth, divergence } = this.monitors;
+    const { catchUp, packCheck, quorumHealth, divergence } = this.monitors;
     // Iterate by index: 100,000 waiting writes may complete at once, and `shift` would then dominate the cost.
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
@@ -499,6 +499,7 @@ export class Host<State> {
       if (event.type === 'client-queries') this.readersUntilUs = replica.now + readersUs;
       if (replica.applied > applied) this.noteApplied(replica);
       if (event.type === 'message') quorumHealth.observe(replica, event.message);
+      if (event.type === 'message') catchUp.observe(replica, event.message);
       // Log the end of a quarantine before this step's effects and its start after them, so that no reply appears to be
       // sent during one.
       if (divergence.isQuarantined) divergence.check(replica);

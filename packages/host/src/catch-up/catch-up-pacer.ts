@@ -1,52 +1,75 @@
-import type { Replica } from '@kimberlite/vsr';
+import type { Message, Replica } from '@kimberlite/vsr';
 import { lagOpsMax, type StatusWarning } from '@kimberlite/wire';
+import { LogGaps } from './log-gaps.ts';
 import { LogGrowth } from './log-growth.ts';
-import { PacePolicy } from './pace-policy.ts';
+import { PacePolicy, type Standing } from './pace-policy.ts';
+import { WriteProbe } from './write-probe.ts';
 
 /**
- * A voter counts as lagging once it is `from` behind the primary, until it is only `until` behind. `from` is also the
- * delay at which `kimberlite status` shows it as catching up.
+ * A voter is far behind from a delay of `far`, at which `kimberlite status` shows it as catching up. It has caught up
+ * at a delay of `caughtUp`.
  */
-const lagUs = { from: 3_000_000, until: 1_000_000 } as const;
+const delayUs = { far: 3_000_000, caughtUp: 1_000_000 } as const;
 /** A voter that has answered no heartbeat for this long counts as down. */
 const silenceUs = 3_000_000;
 
-/**
- * Follows the voters through their answers to heartbeats, and gives the replica the limit that `PacePolicy` chooses.
- */
+/** What the pacer keeps while the replica serves as the primary of one view. */
+interface Serving {
+  readonly view: number;
+  readonly gaps: LogGaps;
+  readonly policy: PacePolicy;
+  readonly probe: WriteProbe;
+}
+
+/** Follows the voters through their messages, and gives the replica the limit that `PacePolicy` chooses. */
 export class CatchUpPacer {
   /** The sizes and times of applied ops. A backup records them too, because it may become the primary. */
   private readonly growth = new LogGrowth();
-  /** Decides the limit on writes. Null unless the replica is a serving primary. */
-  private policy: PacePolicy | null = null;
+  private serving: Serving | null = null;
 
-  /** Call it several times per second. */
+  /** Call it after the replica has handled the message. */
+  observe<State>(r: Replica<State>, message: Message): void {
+    if (message.type === 'prepare-ok') this.serving?.gaps.noteAck(message.from);
+    if (message.type === 'request-start-view') this.serving?.gaps.noteStartViewRequest(message.from, r.head, r.now);
+  }
+
+  /** Call it four times per second. Writes that take longer than that interval count as slow. */
   check<State>(r: Replica<State>): void {
+    const { intake } = r;
     this.growth.record(r.applied, r.now, (op) => r.wal.entries.get(op)?.header?.bodyLengthBytes);
-    this.policy = r.intake.serving ? (this.policy ?? new PacePolicy()) : null;
-    this.policy?.update(r.now, this.growth.bytes, this.laggingVoters(r, this.policy));
-    const round = this.policy?.round ?? null;
-    if (round === null) r.intake.pace = undefined;
-    else r.intake.pace ??= { bytesPerSecond: round.bytesPerSecond, untilUs: r.now, lightUntilUs: r.now };
+    if (!intake.serving) this.serving = null;
+    else if (this.serving?.view !== r.view)
+      this.serving = { view: r.view, gaps: new LogGaps(r.head), policy: new PacePolicy(), probe: new WriteProbe() };
+    if (this.serving !== null) {
+      const { gaps, policy, probe } = this.serving;
+      const writes = { bytes: this.growth.bytes, areSlow: probe.check(r), areQueued: intake.queue.length > 0 };
+      const others = r.group.voters.filter((voter) => voter !== r.self);
+      policy.update(r.now, writes, new Map(others.map((voter) => [voter, this.standingOf(r, voter, gaps)])));
+    }
+    const limit = this.serving?.policy.limit ?? null;
+    const { untilUs = r.now, lightUntilUs = r.now } = intake.pace ?? {};
+    intake.pace =
+      limit === null
+        ? undefined
+        : { bytesPerSecond: limit.bytesPerSecond, waitUsMax: limit.waitUsMax, untilUs, lightUntilUs };
   }
 
   warnings(): readonly StatusWarning[] {
-    const round = this.policy?.round ?? null;
-    if (round === null) return [];
-    const limit = `${Math.floor(100 * round.share)}% of their rate (${Math.ceil(round.bytesPerSecond / 1024)} KiB/s)`;
-    const message = `writes are limited to ${limit} so that replica ${round.voter} can catch up. This ends by itself; if it recurs, check that node's CPU, disk and links`;
+    const limit = this.serving?.policy.limit ?? null;
+    if (limit === null) return [];
+    const rate = `${Math.round(100 * limit.share)}% of their rate (${Math.ceil(limit.bytesPerSecond / 1024)} KiB/s)`;
+    const message = `writes are limited to ${rate} so that replica ${limit.voter} can catch up. This ends by itself; if it recurs, check that node's CPU, disk and links`;
     return [{ code: 'writes-paced', message }];
   }
 
-  private laggingVoters<State>(r: Replica<State>, policy: PacePolicy): ReadonlyMap<number, number> {
-    const lagging = new Map<number, number>();
-    for (const [voter, { applied, atUs }] of r.members.heard) {
-      // A backup reports op 0 while it fetches a checkpoint, is quarantined or has a full disk.
-      if (!r.group.voters.includes(voter) || applied === 0 || r.now - atUs > silenceUs) continue;
-      const delayUs = atUs - this.growth.passedUs(applied);
-      if (delayUs <= lagUs.until && r.applied - applied <= lagOpsMax) policy.caughtUp(voter);
-      else if (delayUs > lagUs.from || policy.round?.voter === voter) lagging.set(voter, this.growth.bytesAt(applied));
-    }
-    return lagging;
+  private standingOf<State>(r: Replica<State>, voter: number, gaps: LogGaps): Standing {
+    const heard = r.members.heard.get(voter);
+    // A backup reports op 0 while it fetches a checkpoint, is quarantined or has a full disk.
+    if (heard === undefined || heard.applied === 0 || r.now - heard.atUs > silenceUs) return { type: 'unknown' };
+    const { applied, atUs } = heard;
+    const behindUs = atUs - this.growth.passedUs(applied);
+    if (behindUs <= delayUs.caughtUp && r.applied - applied <= lagOpsMax) return { type: 'caught-up' };
+    if (gaps.isClosing(voter, applied)) return { type: 'unknown' };
+    return { type: 'behind', bytes: this.growth.bytesAt(applied), isFar: behindUs > delayUs.far };
   }
 }

@@ -1,125 +1,205 @@
 import { assert, backoffMs } from '@kimberlite/base';
+import { Series } from './series.ts';
 
 // A voter that applies ops no faster than the primary commits them never catches up, and the cluster then tolerates one
 // failure less. The primary therefore limits its writes, in rounds. Between two rounds it runs freely to measure its
 // full rate, so the limit follows the load, and never derives from an earlier limit.
 //
-// For example, a voter is far behind and applies 10 MB a second, just as much as the primary commits. The primary then
-// commits 5 MB a second for a round of 30 seconds, in which the voter gains 150 MB.
+// For example, a voter is 100 MB behind and applies 10 MB a second, just as much as the primary commits. The primary
+// then commits 5 MB a second, and the voter catches up in 20 seconds.
+//
+// A limit helps only if callers slow down. Callers on a schedule do not, and a limit would merely move the backlog from
+// the voter to them. So unless writes are slow already, the primary acts only on long evidence, and delays them little.
 
-/** The primary never limits its writes to less than this fraction of their unlimited rate. */
-const keptShare = 1 / 2;
-/**
- * How long one round limits the writes. If calls keep arriving at the full rate, they wait for up to half a round,
- * which is half of their default timeout.
- */
+/** The limit lies between these shares of the full rate. */
+const share = { min: 1 / 4, max: 3 / 4 } as const;
+/** The longest round. Calls that keep arriving at the full rate wait for less than their default timeout in one. */
 const roundUs = 30_000_000;
-/** Rates are measured over at least this time, and at most `windowUs`. Checkpoints make them uneven. */
-const measureUs = 4_000_000;
-const windowUs = 30_000_000;
+/** A round aims to finish this much earlier, in case the voter stalls. */
+const marginUs = 10_000_000;
+/** Rates are measured over `long` if possible, because checkpoints make them uneven, and never over less than `short`. */
+const measureUs = { short: 6_000_000, long: 30_000_000 } as const;
+/** A voter that was caught up this recently causes no limit, because the load may be a burst that ends by itself. */
+const burstUs = 20_000_000;
+/** Writes are not slowed for a voter below this share of the full rate. It would tie the cluster to its own speed. */
+const speedShareMin = 1 / 2;
+/** Writes are not slowed for a voter that would need longer than this even with the lowest limit. */
+const aidedSecondsMax = 3600;
+/** The primary is saturated if its writes were slow for at least this share of this time. */
+const saturation = { share: 1 / 2, spanUs: 20_000_000 } as const;
+
+/** The longest that a limit delays a write, on a primary with spare capacity and on a saturated one. */
+const waitsUsMax = { spare: 400_000, saturated: 10_000_000 } as const;
+/** The trend of a voter's lag is taken over at most this time. */
+const trendUs = 120_000_000;
+/** A voter whose trend does not end its lag within this time counts as never catching up. */
+const unaidedSecondsMax = 1800;
 /**
- * Writes are not slowed for a voter that applies ops at less than this fraction of the primary's unlimited rate. It
- * would lose between two rounds of limiting almost all that it gains in one.
+ * A voter is quick until its first checkpoint stalls it, so an early trend flatters it. A saturated primary therefore
+ * acts before a long measurement, unless the voter has this multiple of the full rate, would catch up within
+ * `unaidedSeconds`, or would need over `aidedSeconds` with the lowest limit.
  */
-const speedShareMin = 2 / 3;
-/**
- * Writes are not slowed for a voter that would catch up within `unaided` seconds anyway, or that would need more than
- * `aided` seconds even with slower writes.
- */
-const catchUpSecondsMax = { unaided: 10, aided: 3600 } as const;
-/** A round has failed if the voter has not gained on the primary in this time. */
-const trialUs = 12_000_000;
+const early = { speedShare: 3, unaidedSeconds: 30, aidedSeconds: 60 } as const;
+
+/** A round has failed if the voter takes longer than this to gain one second of writes. It may wait for a checkpoint. */
+const gainUsMax = 15_000_000;
+/** A round has failed if writes continue at this share of the full rate, which means that callers do not slow down. */
+const unslowedShare = 0.9;
 /** The pause after a failed round, which doubles with each. */
-const retryMs = { first: 15_000, max: 1_800_000 } as const;
+const retryMs = { first: 60_000, max: 1_800_000 } as const;
 
-/** A growing number of bytes, over the last `windowUs`. */
-class Progress {
-  private points: { readonly atUs: number; readonly bytes: number }[] = [];
-
-  add(atUs: number, bytes: number): void {
-    // The measurement starts with the first progress. A fast voter would otherwise seem slow just after a pause.
-    const kept = this.points.filter((point) => atUs - point.atUs <= windowUs);
-    this.points = [...(kept[0]?.bytes === bytes ? [] : kept), { atUs, bytes }];
-  }
-
-  /**
-   * Bytes per second over the last `spanUs`, or over all points if they span less. Null until they span `measureUs`.
-   */
-  rate(spanUs = windowUs): number | null {
-    const to = this.points.at(-1);
-    const from = to && (this.points.findLast(({ atUs }) => to.atUs - atUs >= spanUs) ?? this.points[0]);
-    if (to === undefined || from === undefined || to.atUs - from.atUs < measureUs) return null;
-    return (1_000_000 * (to.bytes - from.bytes)) / (to.atUs - from.atUs);
-  }
+/** The primary's writes at one moment. All sizes in this file are positions in the log or distances between them. */
+export interface Writes {
+  readonly bytes: number;
+  /** Whether writes take a quarter of a second or more. */
+  readonly areSlow: boolean;
+  readonly areQueued: boolean;
 }
 
-export interface Round {
+export type Standing =
+  | { readonly type: 'caught-up' }
+  /** The voter's speed cannot be seen: it is down, or is fetching a checkpoint or a gap in its log. */
+  | { readonly type: 'unknown' }
+  /** The voter has applied `bytes`. Only one that `isFar` behind starts a round. */
+  | { readonly type: 'behind'; readonly bytes: number; readonly isFar: boolean };
+
+export interface Limit {
   readonly voter: number;
   readonly bytesPerSecond: number;
   /** The limit as a share of the full rate. */
   readonly share: number;
-  readonly sinceUs: number;
+  readonly waitUsMax: number;
 }
 
-/** Decides when a primary limits its writes for a lagging voter. All sizes are positions in the log, in bytes. */
+/** A voter that has not caught up. */
+interface Laggard {
+  readonly sinceUs: number;
+  /** Its position and its lag, since its speed became visible or the last round ended. */
+  applied: Series;
+  lag: Series;
+  /** Whether it gained throughout its last round. Its next round then needs only a short measurement. */
+  wasHelped: boolean;
+  failures: number;
+  retryUs: number;
+}
+
+interface Round {
+  readonly voter: number;
+  readonly laggard: Laggard;
+  readonly fullRate: number;
+  readonly waitUsMax: number;
+  readonly endUs: number;
+  /** The voter's lag when it last gained a second of writes. */
+  gained: { readonly lag: number; readonly atUs: number };
+}
+
+/** Decides when a primary limits its writes for a lagging voter, and by how much. */
 export class PacePolicy {
-  round: Round | null = null;
-  /** The primary's progress since a round last began or ended. */
-  private own = new Progress();
-  private readonly voters = new Map<number, Progress>();
-  private readonly failures = new Map<number, { readonly count: number; readonly retryUs: number }>();
+  limit: Limit | null = null;
+  private round: Round | null = null;
+  /** The primary's position, and whether its writes were slow (1) or not (0), since a round last began or ended. */
+  private written = new Series();
+  private slow = new Series();
+  /** When requests were last seen in the queue. */
+  private queuedUs = 0;
+  private readonly laggards = new Map<number, Laggard>();
 
-  /**
-   * Records the latest progress, and starts or ends a round of limited writes. `lagging` maps each reachable, lagging
-   * voter to the bytes of log that it has applied.
-   */
-  update(nowUs: number, ownBytes: number, lagging: ReadonlyMap<number, number>): void {
-    this.own.add(nowUs, ownBytes);
-    for (const voter of this.voters.keys()) if (!lagging.has(voter)) this.voters.delete(voter);
-    for (const [voter, bytes] of lagging) {
-      const progress = this.voters.get(voter) ?? new Progress();
-      this.voters.set(voter, progress);
-      progress.add(nowUs, bytes);
-    }
+  /** Records the latest progress, and sets `limit`. `voters` has every voter besides the primary. */
+  update(nowUs: number, writes: Writes, voters: ReadonlyMap<number, Standing>): void {
+    this.written.add(nowUs, writes.bytes);
+    this.slow.add(nowUs, writes.areSlow ? 1 : 0);
+    if (writes.areQueued) this.queuedUs = nowUs;
+    for (const voter of this.laggards.keys()) if (!voters.has(voter)) this.laggards.delete(voter);
+    for (const [voter, standing] of voters) this.follow(voter, standing, nowUs);
     const before = this.round;
-    if (before !== null) this.round = this.continues(before, nowUs) ? before : null;
-    else for (const [voter, bytes] of lagging) this.round ??= this.roundFor(voter, ownBytes - bytes, nowUs);
-    if (this.round === before) return;
-    assert(this.round === null || this.round.share >= keptShare, 'a primary keeps at least half of its full rate');
-    this.own = new Progress();
-    this.own.add(nowUs, ownBytes);
+    if (before === null) this.round = this.nextRound(voters, nowUs);
+    else if (voters.get(before.voter)?.type !== 'behind' || !this.continues(before, nowUs)) this.endRound();
+    if (this.round !== before) [this.written, this.slow] = [new Series(), new Series()];
+    this.limit = this.round && limitOf(this.round, nowUs);
   }
 
-  /** Forgets the failed rounds of a voter that has caught up. */
-  caughtUp(voter: number): void {
-    this.failures.delete(voter);
+  private follow(voter: number, standing: Standing, nowUs: number): void {
+    if (standing.type === 'caught-up') return void this.laggards.delete(voter);
+    const laggard = this.laggards.get(voter) ?? newLaggard(nowUs);
+    this.laggards.set(voter, laggard);
+    if (standing.type === 'unknown') return watchAfresh(laggard);
+    laggard.applied.add(nowUs, standing.bytes);
+    laggard.lag.add(nowUs, this.written.latest - standing.bytes);
   }
 
-  private roundFor(voter: number, lagBytes: number, nowUs: number): Round | null {
+  /** Serves the nearest voter that needs a round first, because it restores a spare soonest. */
+  private nextRound(voters: ReadonlyMap<number, Standing>, nowUs: number): Round | null {
+    for (const [voter, laggard] of [...this.laggards].sort(([, a], [, b]) => a.lag.latest - b.lag.latest)) {
+      const standing = voters.get(voter);
+      const round = standing?.type === 'behind' && standing.isFar ? this.roundFor(voter, laggard, nowUs) : null;
+      if (round !== null) return round;
+    }
+    return null;
+  }
+
+  private roundFor(voter: number, laggard: Laggard, nowUs: number): Round | null {
     assert(this.round === null, 'a limit is derived only from a rate without a limit');
-    const progress = this.voters.get(voter);
-    const speed = progress?.rate() ?? 0;
+    const { applied, lag } = laggard;
+    if (nowUs - laggard.sinceUs < burstUs || nowUs < laggard.retryUs) return null;
+    if (lag.spanUs < measureUs.short || applied.rate(measureUs.short) <= 0) return null;
     // Take the higher of the long-term and the recent rate, so that neither a stall nor a load that has just risen
     // makes the limit too low.
-    const fullRate = Math.max(this.own.rate() ?? 0, this.own.rate(measureUs) ?? 0);
-    if (progress?.rate(measureUs) === 0 || nowUs < (this.failures.get(voter)?.retryUs ?? 0)) return null;
-    // Raise the limit for a voter that is faster than the primary's unlimited rate. At twice that rate, no limit is
-    // needed.
-    const bytesPerSecond = keptShare * Math.max(fullRate, speed);
-    const isNeeded = bytesPerSecond < fullRate && lagBytes > (speed - fullRate) * catchUpSecondsMax.unaided;
-    const isUseful = speed >= speedShareMin * fullRate && lagBytes < (speed - bytesPerSecond) * catchUpSecondsMax.aided;
-    return isNeeded && isUseful ? { voter, bytesPerSecond, share: bytesPerSecond / fullRate, sinceUs: nowUs } : null;
+    const recentRate = this.written.rate(measureUs.short);
+    const fullRate = Math.max(recentRate, this.written.rate(measureUs.long));
+    const speed = applied.rate(measureUs.long);
+    const aidedSeconds = lag.latest / (speed - share.min * fullRate);
+    if (speed < speedShareMin * fullRate || aidedSeconds > aidedSecondsMax) return null;
+    const isSaturated = this.slow.mean(saturation.spanUs) >= saturation.share;
+    const mayActEarly = isSaturated && speed < early.speedShare * fullRate && aidedSeconds <= early.aidedSeconds;
+    if (!needsHelp(laggard, mayActEarly)) return null;
+    const waitUsMax = isSaturated ? waitsUsMax.saturated : waitsUsMax.spare;
+    const gained = { lag: lag.latest, atUs: nowUs };
+    const round = { voter, laggard, fullRate, waitUsMax, endUs: nowUs + roundUs, gained };
+    return limitOf(round, nowUs).bytesPerSecond < recentRate ? round : null;
   }
 
-  private continues({ voter, sinceUs }: Round, nowUs: number): boolean {
-    const progress = this.voters.get(voter);
-    if (progress === undefined || nowUs - sinceUs >= roundUs) return false;
-    // After the trial period, continue only if the voter is at least 10% faster than the primary. A smaller difference
-    // may be noise.
-    if (nowUs - sinceUs < trialUs || (progress.rate(trialUs) ?? 0) > 1.1 * (this.own.rate(trialUs) ?? 0)) return true;
-    const count = this.failures.get(voter)?.count ?? 0;
-    const retryUs = nowUs + 1000 * backoffMs(retryMs.first, count, { maxMs: retryMs.max });
-    this.failures.set(voter, { count: count + 1, retryUs });
-    return false;
+  private continues(round: Round, nowUs: number): boolean {
+    const { laggard, fullRate } = round;
+    if (laggard.lag.latest <= round.gained.lag - fullRate) round.gained = { lag: laggard.lag.latest, atUs: nowUs };
+    const isMeasured = this.written.spanUs >= measureUs.short;
+    const isUnslowed = isMeasured && this.written.rate(measureUs.short) >= unslowedShare * fullRate;
+    const hasFailed = isUnslowed || nowUs - round.gained.atUs >= gainUsMax;
+    // No request waits for the limit any more, because the load has dropped below it.
+    const isIdle = isMeasured && nowUs - this.queuedUs >= measureUs.short;
+    laggard.wasHelped = !hasFailed && !isIdle;
+    if (hasFailed)
+      laggard.retryUs = nowUs + 1000 * backoffMs(retryMs.first, laggard.failures++, { maxMs: retryMs.max });
+    return laggard.wasHelped && nowUs < round.endUs;
   }
+
+  /** What the voters gained under the limit says nothing about their progress without it. */
+  private endRound(): void {
+    this.round = null;
+    for (const laggard of this.laggards.values()) watchAfresh(laggard);
+  }
+}
+
+function needsHelp({ lag, wasHelped }: Laggard, mayActEarly: boolean): boolean {
+  const needsOver = (seconds: number): boolean => lag.latest > lag.decline(trendUs) * seconds;
+  if (lag.spanUs >= measureUs.long) return needsOver(unaidedSecondsMax);
+  if (mayActEarly) return needsOver(early.unaidedSeconds);
+  return wasHelped && needsOver(unaidedSecondsMax);
+}
+
+function newLaggard(sinceUs: number): Laggard {
+  return { sinceUs, applied: new Series(), lag: new Series(), wasHelped: false, failures: 0, retryUs: 0 };
+}
+
+function watchAfresh(laggard: Laggard): void {
+  laggard.applied = new Series();
+  laggard.lag = new Series();
+}
+
+/** The rate at which the voter catches up within the round. It drops if the voter falls behind that schedule. */
+function limitOf({ voter, laggard, fullRate, waitUsMax, endUs }: Round, nowUs: number): Limit {
+  const speed = laggard.applied.rate(measureUs.long);
+  const wanted = speed - (1_000_000 * laggard.lag.latest) / Math.max(1, endUs - marginUs - nowUs);
+  const bytesPerSecond = Math.max(share.min * fullRate, Math.min(wanted, share.max * Math.min(speed, fullRate)));
+  assert(bytesPerSecond >= fullRate / 4, 'a primary keeps at least a quarter of its full rate');
+  return { voter, bytesPerSecond, share: bytesPerSecond / fullRate, waitUsMax };
 }

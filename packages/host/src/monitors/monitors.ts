@@ -27,6 +27,7 @@ export interface MonitorsOptions<State> extends HostContext<State> {
 
 /** Owns what observes the replica, its disk and its memory, and derives the health and the warnings from it. */
 export class Monitors<State> {
+  readonly catchUp = new CatchUpPacer();
   readonly diskSpace: DiskSpaceMonitor;
   readonly divergence: DivergenceLog;
   readonly memory: MemoryGuards<State> | undefined;
@@ -37,7 +38,6 @@ export class Monitors<State> {
   readonly spareSpace: SpareSpace;
   readonly sync: SyncProgress;
   private readonly options: MonitorsOptions<State>;
-  private readonly catchUp = new CatchUpPacer();
   private readonly clock: ClockMonitor;
   private readonly erasure: ErasureMonitor;
   private readonly history: LogHistorySaver;

@@ -185,8 +185,9 @@ export function takeBatch<S>(
     taken === batch.length && passed.length + waiting.length + resting.length + paced.length === 0
       ? rest
       : [...paced, ...batch.slice(taken), ...rest, ...passed, ...waiting, ...resting];
-  for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
-  if (taken > 0) chargePace(r, logged);
+  const dequeued = batch.slice(0, taken);
+  for (const request of dequeued) countQueued(r, admissionOfQueued(r, request), request, -1);
+  if (taken > 0) chargePace(r, dequeued, logged);
   if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];
   return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);
 }

@@ -8,7 +8,8 @@ import { admissionKey, type WeighedRequest } from './state.ts';
 // its size. The limit counts bytes, because a limit on ops would only make the batches larger. System ops never wait.
 //
 // The host sets the limit so that a lagging voter can catch up. For example, at 5 MB a second an op of 500 KB costs a
-// pause of 100 ms.
+// pause of 100 ms. Callers that do not slow down would make the queue grow without end, so the host also bounds the
+// wait, and that bound takes precedence.
 
 /** The longest pause for one op. The limit may date from a time of much smaller requests. */
 const pauseUsMax = 1_000_000;
@@ -41,14 +42,26 @@ export function withoutPaced<S>(
   return { ready, paced };
 }
 
-/** Starts or extends the pause for an op with these requests. */
-export function chargePace<S>({ intake, now }: Replica<S>, logged: readonly ClientRequest[]): void {
+const bytesOf = (requests: readonly ClientRequest[]): number =>
+  requests.reduce((sum, request) => sum + requestBytes(request), 0);
+
+/**
+ * Starts or extends the pause for an op. `taken` are the requests that have just left the queue for it, and `logged`
+ * what they became in the log, which differs for mutations.
+ */
+export function chargePace<S>(
+  { intake, now }: Replica<S>,
+  taken: readonly ClientRequest[],
+  logged: readonly ClientRequest[],
+): void {
   if (intake.pace === undefined) return;
-  const { bytesPerSecond, untilUs, lightUntilUs } = intake.pace;
-  const bytes = logged.reduce((sum, request) => sum + requestBytes(request), 0);
-  const pauseUs = Math.min(pauseUsMax, (1_000_000 * bytes) / bytesPerSecond);
+  const { bytesPerSecond, waitUsMax = Number.POSITIVE_INFINITY, untilUs, lightUntilUs } = intake.pace;
+  // An op that takes a tenth of the queue may use a tenth of the time that the last request may wait.
+  const takenBytes = bytesOf(taken);
+  const allowedUs = (waitUsMax * takenBytes) / (takenBytes + intake.queuedBytes);
+  const pauseUs = Math.min(pauseUsMax, allowedUs, (1_000_000 * bytesOf(logged)) / bytesPerSecond);
   intake.pace = {
-    bytesPerSecond,
+    ...intake.pace,
     untilUs: Math.max(untilUs, now - savedUsMax) + pauseUs,
     lightUntilUs: now < untilUs ? now + pauseUs / lightShare : lightUntilUs,
   };

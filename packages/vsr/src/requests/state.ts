@@ -53,6 +53,8 @@ export interface Admission extends Queued {
 /** A limit on the rate at which client requests enter the log. */
 export interface Pace {
   readonly bytesPerSecond: number;
+  /** The limit yields as far as necessary for the pauses to delay no queued request by more than this. */
+  readonly waitUsMax?: number;
   /** The end of the pause that the ops so far have caused. */
   readonly untilUs: number;
   /** From this time, sessions with little in the queue may pass during the pause. */
