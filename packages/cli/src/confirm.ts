@@ -1,12 +1,36 @@
+import { closeSync, openSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { escapeControls } from '@kimberlite/base';
 import type { Context } from './context.ts';
 
-export const canAsk = ({ terminal }: Context): boolean => terminal.interactive && process.stdin.isTTY === true;
+/** How long a program such as `tee` gets to show the output so far, which belongs above the question. */
+const pipeLagMs = 250;
+
+/** Whether a terminal can answer. That depends only on stdin, because the output may go through a pipe to a log. */
+export const canAsk = (): boolean => process.stdin.isTTY === true;
+
+/** Writes to the terminal itself, because a redirected stderr may never show the text. False if that fails. */
+function writeToTerminal(text: string): boolean {
+  try {
+    const terminal = openSync('/dev/tty', 'r+');
+    try {
+      writeSync(terminal, escapeControls(text));
+    } finally {
+      closeSync(terminal);
+    }
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /** Asks a yes-or-no question on the terminal. Without a terminal, as in a script, it returns true. */
-export async function confirm(context: Context, question: string): Promise<boolean> {
-  if (!canAsk(context)) return true;
-  context.terminal.err(`${question} [y/N] `);
+export async function confirm({ terminal }: Context, question: string): Promise<boolean> {
+  if (!canAsk()) return true;
+  const prompt = `${question} [y/N] `;
+  if (!terminal.interactive) await sleep(pipeLagMs);
+  if (terminal.interactive || !writeToTerminal(prompt)) terminal.err(prompt);
   // Closing this only pauses stdin, so the command can read it again.
   const lines = createInterface({ input: process.stdin, terminal: false });
   const typed = await lines[Symbol.asyncIterator]().next();
