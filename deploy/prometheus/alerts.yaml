@@ -461,6 +461,13 @@ groups:
         annotations:
           summary: "An archiver cannot do all of its work, has no standby, or keeps unsent ops; `kimberlite status` says why"
           runbook_url: deploy/runbook.md#backups-are-late
+      - alert: KimberliteClusterReplaced
+        expr: max(kimberlite_warning{code="cluster-replaced"}) == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "The nodes of a cluster that a restore has replaced are running"
+          runbook_url: deploy/runbook.md#a-replaced-cluster-is-running
       - alert: KimberliteArchiveDamaged
         expr: max(kimberlite_warning{code="archive-damaged"}) == 1
         for: 1m

@@ -1,5 +1,6 @@
-import { gapRows, type GapRow, type RangeRow, rangeRows } from './archive/archive.ts';
-import { expectTarget } from './archive/replay-archive.ts';
+import { gapRows, type GapRow, type RangeRow, rangeRows, timeText } from './archive/archive.ts';
+import { type Catalog, lastLog, lastRange } from './archive/catalog.ts';
+import { basesFor, expectTarget } from './archive/replay-archive.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
 import { openStore, type StoreAccess } from './objects/location.ts';
 import { failedWith } from './objects/object-store.ts';
@@ -12,6 +13,10 @@ export interface FoundArchive {
   /** The archive's ranges, of which there is at least one. */
   readonly ranges: readonly RangeRow[];
   readonly gaps: readonly GapRow[];
+  /** When the cluster ordered the archive's last op, in ISO 8601. */
+  readonly lastWrite: string;
+  /** The sizes of the base from which a restore to this target starts, and of the log files that it replays. */
+  readonly bytesFor: (until: ReplayOptions['until']) => { readonly base: number; readonly log: number };
   /**
    * A value that keeps changing while an archiver works. Null once the archiver has stopped, or about a minute after it
    * has died.
@@ -19,6 +24,21 @@ export interface FoundArchive {
   readonly pulse: string | null;
   /** Throws as a restore would if the catalog rules this target out. */
   readonly expectTarget: (until: ReplayOptions['until']) => void;
+}
+
+function bytesFor({ ranges }: Catalog, until: ReplayOptions['until']): ReturnType<FoundArchive['bytesFor']> {
+  const range = ranges.findLast((each) => basesFor(each, until).length > 0);
+  const [base] = range === undefined ? [] : basesFor(range, until);
+  if (range === undefined || base === undefined) return { base: 0, log: 0 };
+  const beginsLater = (i: number): boolean =>
+    until?.type === 'position'
+      ? (range.logs[i - 1]?.state?.position ?? 0) >= until.position
+      : (range.logs[i]?.after.timestamp ?? 0) > (until?.timestamp ?? Infinity);
+  const logs = range.logs.filter(({ end }, i) => end.op > base.op && !beginsLater(i));
+  return {
+    base: (base.checkpoint?.contentBytes ?? 0) + (base.segments?.bytes ?? 0),
+    log: logs.reduce((sum, { bytes }) => sum + bytes, 0),
+  };
 }
 
 /**
@@ -41,6 +61,8 @@ export async function findArchive(location: string, access: StoreAccess): Promis
           cluster,
           ranges,
           gaps,
+          lastWrite: timeText(lastLog(lastRange(catalog)).end.timestamp),
+          bytesFor: (until) => bytesFor(catalog, until),
           pulse,
           expectTarget: (until) => void expectTarget(archive, until),
         };

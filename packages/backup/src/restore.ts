@@ -50,7 +50,9 @@ async function restore(
   assert(first !== undefined, 'a restore has at least one node');
   if (options.hold === true) checkHold(Boolean(options.machine), configs);
   const expect = (cluster: string): void => configs.forEach((config) => expectOther(config, cluster));
-  const carry = await prepareCarry(paths[0] ?? '', { expect, ...options });
+  // A rehearsal does not read past its target. The archive is still growing, so each node would find another end.
+  const until = options.isRehearsal === true ? undefined : options.until;
+  const carry = await prepareCarry(paths[0] ?? '', { expect, ...options, until });
   const { replay, ...chosen } = await replayMostAdvanced(paths, { expect, ...options });
   const { state, version, ...carried } = carry(
     replay,

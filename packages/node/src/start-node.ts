@@ -26,6 +26,7 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
   const node = new NodeAssembly(options, directory, securityFiles, program, functions, secrets);
   if (program !== null) logModuleWarnings(node.logger, program);
+  node.backups.replacement.log();
   try {
     await listen(node);
     await node.replayGuard?.check();

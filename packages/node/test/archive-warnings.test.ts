@@ -84,6 +84,18 @@ test('a backup of unsent ops draws a warning until it is gone', () => {
   expect(codesAt(1)).toEqual([]);
 });
 
+test("the mark of a replaced cluster draws a warning, until that location's archiver finds it lifted", () => {
+  const { codesAt, send } = watched();
+  send(0, 'b', { standby: 1, replacedAtMs: 1e16 }, { replacedBy: 'f'.repeat(32) });
+  expect(codesAt(0)).toEqual([]);
+  send(0, 'b', { standby: 1, replacedAtMs: 1 }, { replacedBy: 'f'.repeat(32) });
+  send(1, 'b', { standby: 1 });
+  send(1, 'c', { standby: 1 }, { replacedBy: '', location: 's3://other' });
+  expect(codesAt(day)).toEqual(['cluster-replaced']);
+  send(2, 'b', { standby: 1 }, { replacedBy: '' });
+  expect(codesAt(2)).toEqual([]);
+});
+
 test("a standby's token and problems draw warnings, and it holds no log", () => {
   const { records, codesAt, send } = watched();
   send(0, 'b', { standby: 1 }, { problem: 'refused' });

@@ -18,6 +18,7 @@ import { fetchBase, type FetchedBase, verifyBase } from './fetch-base.ts';
 import { doubtAbout, type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
 import { holdLease } from './hold-lease.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
+import type { ReplacementWatch } from './replacement-watch.ts';
 import { prune } from './retention.ts';
 import { describeProblems, isVerificationDue, schedule, verifyNext } from './scheduled-verification.ts';
 import { Sources } from './sources.ts';
@@ -67,6 +68,7 @@ export interface FollowOptions extends BackupOptions {
   readonly name?: string | undefined;
   /** Set if this archiver holds the store's lease. */
   readonly turn?: Turn | undefined;
+  readonly replacement?: ReplacementWatch;
   readonly onEvent: (event: FollowEvent) => void;
 }
 
@@ -304,7 +306,8 @@ export async function follow(options: FollowOptions): Promise<never> {
   const baseEveryMs = options.baseEveryMs ?? Math.min(dayMs, retainMs);
   const uploadEveryMs = Math.round(options.uploadEveryMs ?? uploadEveryMsDefault);
   const term = turn && (await spool?.writer(signal))?.term;
-  const metrics = new MetricsReporter(writer, sources, { archiver, uploadEveryMs, ...term, ...nameOf(writer) });
+  const identity = { archiver, uploadEveryMs, ...term, ...nameOf(writer) };
+  const metrics = new MetricsReporter(writer, sources, identity, options.replacement);
   const following = { ...options, writer, sources, metrics, retainMs, baseEveryMs };
   writer.catalog.retainMs = retainMs;
   schedule(writer.catalog, options.verifyEveryMs, Date.now());

@@ -5,6 +5,7 @@ import { hasBase } from '../archive/catalog.ts';
 import { SourceError, sendReport } from './node-requests.ts';
 import { findKept } from '../store/spool-files.ts';
 import { takenOver } from '../store/store-writer.ts';
+import type { ReplacementWatch } from './replacement-watch.ts';
 import { verificationReport } from './scheduled-verification.ts';
 import type { Sources } from './sources.ts';
 
@@ -38,6 +39,7 @@ export class MetricsReporter {
   private readonly writer: ArchiveWriter;
   private readonly sources: Sources;
   private readonly name: Identity | undefined;
+  private readonly replacement: ReplacementWatch | undefined;
   private isDisplaced = false;
   private currentAtMs: number | null = null;
   private stored: Success = { verifiedAtMs: undefined, currentAtMs: null, appendedBytes: 0 };
@@ -50,7 +52,8 @@ export class MetricsReporter {
    * `name` identifies the archive for which the nodes must keep their log. A one-off backup omits it, because it will
    * not need later ops.
    */
-  constructor(writer: ArchiveWriter, sources: Sources, name?: Identity) {
+  constructor(writer: ArchiveWriter, sources: Sources, name?: Identity, replacement?: ReplacementWatch) {
+    this.replacement = replacement;
     this.name = name;
     this.writer = writer;
     this.sources = sources;
@@ -112,7 +115,7 @@ export class MetricsReporter {
     const { gaps, name, storedOp: op } = this;
     const problem = this.problems.base ?? this.problems.verification;
     const unsent = this.writer.spool && findKept(this.writer.spool.destination.spoolPath);
-    const archiver = name && { stopped: Number(isLast), problem, unsent, ...name };
+    const archiver = name && { stopped: Number(isLast), problem, unsent, ...this.replacement?.report, ...name };
     const hold = name !== undefined && op !== null && { op, ...verificationReport(this.writer.catalog, Date.now()) };
     const { verifiedAtMs, currentAtMs } = this.success;
     const ages = {
@@ -137,7 +140,14 @@ export class MetricsReporter {
       const { verifiedAtMs, currentAtMs, appendedBytes } = this.success;
       const steps = [(this.storedOp ?? -1) / reportEvery.ops, appendedBytes / reportEvery.bytes].map(Math.floor);
       const upkeep = [this.writer.catalog.verification?.last?.atMs, this.problems.base, this.problems.verification];
-      return [this.gaps, verifiedAtMs, currentAtMs === null, ...steps, ...upkeep].join();
+      return [
+        this.gaps,
+        verifiedAtMs,
+        currentAtMs === null,
+        this.replacement?.report.replacedBy,
+        ...steps,
+        ...upkeep,
+      ].join();
     };
     for (;;) {
       const sent = news();

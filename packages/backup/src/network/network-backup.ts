@@ -13,6 +13,7 @@ import { archiveIn, removeSpool, setAside } from '../store/spool-files.ts';
 import type { Spool } from '../store/spool.ts';
 import { follow, type FollowOptions } from './follow.ts';
 import { resign } from './hold-lease.ts';
+import { ReplacementWatch } from './replacement-watch.ts';
 import { Sources } from './sources.ts';
 import { type Setback, Standby } from './standby.ts';
 import { type BackupOptions, takeBackup, type TakenBackup } from './take-backup.ts';
@@ -142,8 +143,11 @@ export const backUpCluster = (options: Requested<BackupOptions>): Promise<TakenB
   inClaimed(options, false, (claimed) => takeBackup({ ...options, ...claimed }));
 
 /** Archives a cluster's log until SIGINT or SIGTERM. */
-export async function archiveCluster(options: Requested<FollowOptions>): Promise<void> {
-  await inClaimed(options, true, (claimed) => follow({ ...options, ...claimed }));
+export function archiveCluster(options: Requested<FollowOptions>): Promise<void> {
+  const replacement = new ReplacementWatch(options.path, options.access);
+  return replacement.during(async () => {
+    await inClaimed(options, true, (claimed) => follow({ ...options, ...claimed, replacement }));
+  });
 }
 
 export interface TurnOptions {
@@ -168,16 +172,17 @@ export async function archiveInTurns(options: Requested<FollowOptions> & TurnOpt
   const onWriter = (archiver: string | null): void => onEvent({ event: 'standby', archiver });
   const interrupt = new AbortController();
   const { signal } = interrupt;
+  const replacement = new ReplacementWatch(path, access);
   const takeTurn = async (setback: Setback | null): Promise<Setback | null> => {
     const destination = await openDestination(path, access, options);
-    const standby = new Standby(destination, { endpoints, holder, timeoutMs, onWriter });
+    const standby = new Standby(destination, { endpoints, holder, timeoutMs, onWriter, replacement });
     const turn = await standby.awaitTurn(setback, signal).finally(destination.close);
     const startMs = performance.now();
     try {
       return await inClaimed(
         { ...options, turn },
         true,
-        (claimed) => follow({ ...options, ...claimed, turn }),
+        (claimed) => follow({ ...options, ...claimed, turn, replacement }),
         interrupt,
       );
     } catch (error) {
@@ -193,7 +198,9 @@ export async function archiveInTurns(options: Requested<FollowOptions> & TurnOpt
   };
   const stopListening = onInterrupt(() => interrupt.abort());
   try {
-    for (let setback: Setback | null = null; !signal.aborted; ) setback = await takeTurn(setback);
+    await replacement.during(async () => {
+      for (let setback: Setback | null = null; !signal.aborted; ) setback = await takeTurn(setback);
+    });
   } catch (error) {
     if (!signal.aborted || (error as Error).name !== 'AbortError') throw error;
   } finally {

@@ -8,6 +8,7 @@ import { type Head, readHead } from '../store/stored-catalog.ts';
 import { firstOf } from '../store/tasks.ts';
 import { lastReportMsMax, reportEveryMs } from './metrics-reporter.ts';
 import { requestOffer, sendReport } from './node-requests.ts';
+import type { ReplacementWatch } from './replacement-watch.ts';
 import { Sources } from './sources.ts';
 
 /**
@@ -29,6 +30,7 @@ export interface Setback {
 
 export interface StandbyOptions extends Omit<Turn, 'pulse'> {
   readonly endpoints: Endpoints;
+  readonly replacement: ReplacementWatch;
   /** Called for each new writer of the store, with its name if it has one. */
   readonly onWriter: (name: string | null) => void;
 }
@@ -161,13 +163,14 @@ export class Standby {
     // Wait for the first read of the store, because a report without a problem claims that this standby could take
     // over.
     while (!this.hasRead && this.problem === undefined) await sleep(firstReadPollMs, undefined, { signal });
+    const news = (): string => JSON.stringify([this.problem, this.options.replacement.report]);
     for (;;) {
       await this.findNodes();
       signal.throwIfAborted();
-      const { problem } = this;
+      const sent = news();
       await this.report(false);
       const dueMs = performance.now() + reportEveryMs;
-      while (this.problem === problem && performance.now() < dueMs) await sleep(this.pollMs, undefined, { signal });
+      while (news() === sent && performance.now() < dueMs) await sleep(this.pollMs, undefined, { signal });
     }
   }
 
@@ -180,6 +183,7 @@ export class Standby {
       stopped: Number(isLast),
       problem: this.problem,
       unsent: findKept(this.destination.spoolPath),
+      ...this.options.replacement.report,
     };
     const timeoutMs = isLast ? lastReportMsMax : undefined;
     await Promise.allSettled(this.sources.nodes.map((node) => sendReport(node, report, timeoutMs)));

@@ -28,10 +28,17 @@ function freeBytesAt(path: string): number {
   return bavail * bsize;
 }
 
+/** The part of a disk's free space that an archiver with `--standby` may take. */
+const shareOf = (freeBytes: number): number =>
+  Math.max(freeBytes - reserveBytes, Math.min(allowance.bytesMax, allowance.share * freeBytes));
+
+/** The least free space of which such an archiver may take `bytes`. */
+export const freeBytesFor = (bytes: number): number =>
+  bytes <= allowance.bytesMax ? bytes / allowance.share : bytes + reserveBytes;
+
 /** The part of the free space that the archiver may take. */
 export function usableBytes({ spoolPath, sharesDisk }: Disk, freeBytes = freeBytesAt(spoolPath)): number {
-  if (!sharesDisk) return freeBytes;
-  return Math.max(freeBytes - reserveBytes, Math.min(allowance.bytesMax, allowance.share * freeBytes));
+  return sharesDisk ? shareOf(freeBytes) : freeBytes;
 }
 
 /** Runs `work`, but stops it and throws `DiskLow` once the usable space of a shared disk is gone. */

@@ -42,6 +42,7 @@ export class ArchiveWarnings {
     const archivers = this.records.archivers.filter((each) => isPresent(each, nowMs));
     const running = archives.filter((each) => isPresent(each, nowMs));
     const found = [
+      this.records.replacement.warning(),
       this.stopped(archives, nowMs),
       this.filling(archives),
       expiring([...archives, ...archivers.filter(({ isStandby }) => isStandby)], nowMs),

@@ -1,6 +1,6 @@
 import type { StatusRow } from '@kimberlite/wire';
 import { type BackupRecords, isPresent, type KnownArchive } from '../storage/backup-records.ts';
-import { archiveName, locationLengthMax, problemLengthMax, type Report } from './protocol.ts';
+import { archiveName, locationLengthMax, problemLengthMax, type Report, replacement } from './protocol.ts';
 
 /** How far an archive may lag before a warning. It equals the threshold of the alert KimberliteArchiveBehind. */
 const lagMsMax = 300_000;
@@ -18,6 +18,7 @@ export const reportNumbers = [
   'verifiedAgeMs',
   'recoveryMs',
   'lossMs',
+  'replacedAtMs',
 ] as const;
 type Numbers = Pick<Report, (typeof reportNumbers)[number]>;
 
@@ -43,6 +44,11 @@ function verificationOf({ verifyWithinMs, verifiedAgeMs }: Numbers, damage: stri
   return { overdueAtMs: nowMs + verifyWithinMs, atMs, damage };
 }
 
+function noteReplacement(records: BackupRecords, location: string, by: string | null, atMs: number | undefined): void {
+  const found = by === '' ? null : replacement.safeParse({ by, atMs }).data;
+  if (found !== undefined) records.replacement.note(location, found);
+}
+
 /** Records what a report says of an archiver and its archive. */
 export function noteArchiver(
   records: BackupRecords,
@@ -61,6 +67,7 @@ export function noteArchiver(
   const shared = { isStopped: stopped === 1, tokenExpiresAtMs };
   const known = records.archives.find(({ id }) => id === query.get('id'));
   const term = store === undefined || generation === undefined ? undefined : { store, generation };
+  if (location !== undefined) noteReplacement(records, location, query.get('replacedBy'), numbers.replacedAtMs);
   if (isDisplaced(term, known, nowMs)) return 'displaced';
   if (op !== undefined) {
     const { data: name } = archiveName.safeParse({ id: query.get('id'), location });

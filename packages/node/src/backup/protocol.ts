@@ -123,6 +123,21 @@ export const archiveName = z.object({ id: z.string().regex(/^[\da-f]{16}$/), loc
 export type ArchiveName = z.infer<typeof archiveName>;
 export const archiveList = z.object({ archives: z.array(archiveName) });
 
+/** Milliseconds since 1970, within the range of a `Date`. */
+export const timeMs = count.max(8.64e15);
+
+/** The mark of a cluster that a restore has replaced: the id of the new cluster, and the time of the restore. */
+export const replacement = z.object({ by: checksum, atMs: timeMs });
+export type Replacement = z.infer<typeof replacement>;
+
+/** The file in which a node's data directory keeps that mark. */
+export const replacementFile = 'replaced.json';
+
+export const describeReplacement = ({ by, atMs }: Replacement): string =>
+  `a restore replaced this cluster with cluster ${by} at ${new Date(atMs).toISOString()}, so writes to this one are ` +
+  'missing there, and timers may run twice. Stop its nodes and archivers. If the restore was a mistake, run ' +
+  '`kimberlite cluster up --revive`.';
+
 /**
  * What `kimberlite backup` reports to a node about its progress. It gives ages instead of timestamps, so that the two
  * machines' clocks need not agree.
@@ -165,6 +180,12 @@ export interface Report extends Partial<ArchiveName> {
   /** The measurements of a restore drill that has just passed. */
   readonly recoveryMs?: number;
   readonly lossMs?: number;
+  /**
+   * The `Replacement` that the bucket has for `location`. `replacedBy` is empty if it has none, and absent if the
+   * archiver does not know. Nodes before release 0.7.0 ignore both fields.
+   */
+  readonly replacedBy?: string;
+  readonly replacedAtMs?: number;
 }
 
 /** A longer `problem` or `damage` is cut. */

@@ -2,6 +2,7 @@ import type { Logger } from '@kimberlite/host';
 import type { LogHold } from '@kimberlite/log';
 import { z } from 'zod';
 import { SavedFile } from '../platform/saved-file.ts';
+import { ReplacementRecord } from './replacement-record.ts';
 
 /**
  * The default limit on the log that a node retains for archivers that have not copied it yet. It fits two million small
@@ -102,12 +103,14 @@ export const isPresent = ({ isStopped, reportedAtMs }: KnownArchive | KnownArchi
 export class BackupRecords implements LogHold {
   /** The known archivers, starting with the one that reported last. */
   archivers: readonly KnownArchiver[] = [];
+  readonly replacement: ReplacementRecord;
   private readonly state: z.infer<typeof saved>;
   private readonly file: SavedFile;
   private readonly holdBytes: BackupRecordsOptions['holdBytes'];
 
   constructor({ directory, cluster, holdBytes, logger }: BackupRecordsOptions) {
     this.holdBytes = holdBytes;
+    this.replacement = new ReplacementRecord({ directory, cluster, logger });
     const contents = () => this.state;
     this.file = new SavedFile({ directory, name: 'backups.json', what: 'the known backups', contents, logger });
     const { data } = saved.safeParse(this.file.read());
@@ -201,7 +204,7 @@ export class BackupRecords implements LogHold {
     return this.file.saved();
   }
 
-  close(): Promise<void> {
-    return this.file.close();
+  async close(): Promise<void> {
+    await Promise.all([this.file.close(), this.replacement.close()]);
   }
 }

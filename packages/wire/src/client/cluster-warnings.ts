@@ -99,7 +99,11 @@ function columns({ replica, status, health, diskRoom, damageFound, damageRepaire
 }
 
 const reported = ({ warnings = [] }: Answered): Check[] =>
-  warnings.map(({ code, message }) => [code, 'warning', escapeControls(message)]);
+  warnings.map(({ code, message }) => [
+    code,
+    code === 'cluster-replaced' ? 'critical' : 'warning',
+    escapeControls(message),
+  ]);
 
 function comparisons(replicas: readonly SurveyedReplica[], answered: readonly Answered[]): Check[] {
   const states = stateAgreement(answered);
