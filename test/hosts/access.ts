@@ -12,9 +12,9 @@ export const failureTimeoutMs = 3000;
 
 const httpTimeoutMs = 30_000;
 
-/** An administrator's options for `connect`, from the lab's directory `cluster`. */
-export function accessOf(lab: Lab) {
-  const directory = join(lab.directory, 'cluster');
+/** An administrator's options for `connect`, from a cluster's directory in the lab's. */
+export function accessOf(lab: Lab, cluster = 'cluster') {
+  const directory = join(lab.directory, cluster);
   const read = (name: string) => readFileSync(join(directory, name), 'utf8');
   const configs = readdirSync(directory).filter((name) => /^node-\d\.yaml$/.test(name));
   return {
@@ -25,8 +25,8 @@ export function accessOf(lab: Lab) {
   };
 }
 
-export function statusOf(lab: Lab): Promise<ClusterStatus> {
-  const { endpoints, ...options } = accessOf(lab);
+export function statusOf(lab: Lab, cluster?: string): Promise<ClusterStatus> {
+  const { endpoints, ...options } = accessOf(lab, cluster);
   return clusterStatus(endpoints, options);
 }
 

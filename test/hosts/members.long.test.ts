@@ -23,11 +23,11 @@ async function changeTo(lab: Lab, names: readonly string[], ...flags: readonly s
   return out + err;
 }
 
-async function expectCleared(lab: Lab, name: string): Promise<void> {
+async function expectCleared(lab: Lab, name: string, kept = ''): Promise<void> {
   const host = lab.host(name);
   const states = await host.run('systemctl show --value -p ActiveState,UnitFileState kimberlite kimberlite-archiver');
   expect(states).not.toMatch(/^(activ|enabled)/m);
-  expect(await host.run('find /etc/kimberlite* -type f')).toBe('');
+  expect(await host.run('find /etc/kimberlite* -type f')).toBe(kept);
   expect(await host.run('ls /var/lib/kimberlite/set-aside-*')).toContain('superblock');
 }
 
@@ -69,6 +69,7 @@ test('dead, emptied and damaged hosts are replaced', async () => {
   await lab.add('db-2');
   await load.planned('the same name', () => changeTo(lab, ['db-0', 'db-1', 'db-2']));
 
+  await lab.host('db-1').run('echo the only copy > /etc/kimberlite/own-key.pem');
   await load.unplanned('lose db-1', () => lab.host('db-1').powerOff());
   const hosts = ['db-0', 'db-2', 'db-3'];
   expect(await load.planned('a new name', () => changeTo(lab, hosts))).toContain("still has the cluster's secrets");
@@ -76,12 +77,17 @@ test('dead, emptied and damaged hosts are replaced', async () => {
     await lab.host('db-1').boot();
     await changeTo(lab, hosts);
   });
-  await expectCleared(lab, 'db-1');
+  await expectCleared(lab, 'db-1', '/etc/kimberlite/own-key.pem\n');
 
   await lab.host('db-3').run('systemctl stop kimberlite; mv /var/lib/kimberlite/node-3 /srv');
   expect((await lab.cli(up)).err).toContain('Check that its volume is mounted');
   expect((await lab.cli([...up, '--rebuild', 'db-0'])).err).toContain('db-0 keeps its data');
   await load.planned('rebuild', () => changeTo(lab, hosts, '--rebuild', 'db-3'));
+
+  const volume = '/var/lib/kimberlite/node-3';
+  await lab.host('db-3').run(`systemctl stop kimberlite; mount --bind ${volume} ${volume}`);
+  await load.planned('rebuild a mount point', () => changeTo(lab, hosts, '--rebuild', 'db-3'));
+  expect(await lab.host('db-3').run(`mountpoint ${volume}; ls ${volume}/set-aside-*`)).toContain('superblock');
   await load.finish();
 });
 

@@ -71,12 +71,13 @@ export async function backupLocation(
     own !== undefined && isUrl(argument) && parseS3Url(argument).bucket === parseS3Url(own.location).bucket;
   const location = isUrl(argument) ? s3Url(parseS3Url(argument)) : resolve(directory, argument);
   const keyFile = flags.keyFile ?? own?.keyFile ?? (env['KIMBERLITE_BACKUP_KEY_FILE'] || undefined);
+  const warn = (text: string): void => terminalReporter(terminal).note(`Warning: ${escapeControls(text)}`);
   const access: StoreAccess = {
-    env: isOwnBucket ? own.env : env,
+    env: isOwnBucket ? await (await import('@kimberlite/operations/cluster')).workingVariablesOf(own, env, warn) : env,
     keys: keyFile === undefined ? null : await readKeyFile(resolve(directory, keyFile)),
     usesMetadata: flags.metadataCredentials ?? usesMetadata(context),
     spoolDir: resolve(directory, flags.spoolDir ?? (env['KIMBERLITE_BACKUP_SPOOL_DIR'] || tmpdir())),
-    warn: (text) => terminalReporter(terminal).note(`Warning: ${escapeControls(text)}`),
+    warn,
   };
   return { location, access };
 }

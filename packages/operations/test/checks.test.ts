@@ -50,6 +50,39 @@ test.each([
   expect(found).toMatchObject(problems.map((problem) => ({ problem, isFatal: false })));
 });
 
+const [mib, gib] = [2 ** 20, 2 ** 30];
+const disk = (device: number, freeBytes: number) => ({ directory: `/${device}`, device, freeBytes });
+const [large, root] = [disk(1, 100 * gib), disk(2, 4 * gib)];
+
+test.each([
+  ['a new archive whose base exceeds its share of 4 GiB', { spool: root }, { archive: 'new' }, [true]],
+  ['a working archive on that disk', { spool: root }, { archive: 'continued' }, [false]],
+  ['that disk without an archiver', { spool: root }, {}, []],
+  ['a small new archive on that disk', { spool: root, stateBytes: mib }, { archive: 'new' }, [false]],
+  ['a new archive on a large disk', {}, { archive: 'new' }, []],
+  ['a restore that fills the disk', { data: root }, { restoredBytes: 3 * gib }, [true]],
+  ['its repetition', { data: root, leftoverBytes: 3 * gib }, { restoredBytes: 3 * gib }, [false]],
+  [
+    "a restore that takes the spool's space",
+    { data: disk(3, 5.5 * gib), spool: disk(3, 5.5 * gib) },
+    { archive: 'new', restoredBytes: gib },
+    [true],
+  ],
+  ['a full disk for the builds', { builds: disk(2, mib) }, {}, [false]],
+])('judges %s', (_, differences, cluster, fatal) => {
+  const disks = {
+    data: large,
+    spool: large,
+    builds: large,
+    config: large,
+    stateBytes: gib,
+    leftoverBytes: 0,
+    ...differences,
+  };
+  const survey = { hosts: [{ ...good, state: 'working', disks }], brokenLinks: [], domains: [] };
+  expect(judge(survey, { dataBytes: 0, isHealthy: true, ...cluster }).map(({ isFatal }) => isFatal)).toEqual(fatal);
+});
+
 function open([program, ...args]: string[], onLine: (line: string) => void) {
   const child = spawn(program, args);
   createInterface({ input: child.stdout }).on('line', onLine);
@@ -78,6 +111,7 @@ test.runIf(process.platform === 'linux')(
     );
     expect(hosts[0]).toMatchObject({
       syncMs: expect.any(Number),
+      disks: { data: { directory: dataDir }, stateBytes: 0 },
       opened: [{ port: free }],
       refused: [{ port: busy, code: 'EADDRINUSE' }],
     });

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { archivers } from '../src/cluster/archivers.ts';
@@ -40,6 +40,19 @@ describe.runIf(process.platform === 'linux')('on a host', () => {
     const { host, key, calls } = hostWithArchiver(environment);
     await clearHost(host, '/var/lib/kimberlite/node-0', messages);
     expect([existsSync(key), !calls().includes(layout.archiver.unit)]).toEqual([isKept, isKept]);
+  });
+
+  test('the removal of a member deletes only the files that `up` wrote, and names the others', async () => {
+    const { host, key } = hostWithArchiver(generatedNote);
+    const [etc, warnings] = [join(key, '../../kimberlite'), []];
+    mkdirSync(etc);
+    const written = ['node.yaml', 'node-3-key.pem', 'signing-key.pem', 'secrets.env', 'webhook.url', 'copied.pem'];
+    for (const name of [...written, 'own.pem', '../kimberlite-archiver/former.key']) writeFileSync(join(etc, name), '');
+    await clearHost(host, '/var/lib/kimberlite/node-0', { ...messages, warn: (text) => warnings.push(text) }, [
+      'copied.pem',
+    ]);
+    expect([readdirSync(etc), readdirSync(join(key, '..'))]).toEqual([['own.pem'], ['former.key']]);
+    expect(warnings).toEqual([expect.stringMatching(/former\.key.*own\.pem/)]);
   });
 
   test('a directory that lacks the backup key fetches it before the archivers are removed', async () => {

@@ -115,6 +115,7 @@ export function addCluster(program: Command, context: Context): void {
     .option('--renew-backup-credentials', "give the archivers this machine's current AWS key, region and endpoint")
     .option('--rebuild <host>', "set this host's data aside, and copy it again from the other nodes")
     .option('--overwrite', 'apply this directory although another copy of it has changed the hosts')
+    .option('--revive', 'run this cluster again although a restore has replaced it')
     .option('--dry-run', 'show the plan, and change nothing')
     .option('--yes', 'apply the plan without asking on a terminal')
     .action((flags: Flags) => up(context, flags));

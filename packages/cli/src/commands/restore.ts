@@ -14,7 +14,10 @@ import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 import { withConfigFlags } from './start.ts';
 
-type Flags = NodeFlags & TargetFlags & BackupFlags & Partial<ClusterFlags> & { readonly hold?: boolean };
+type Flags = NodeFlags &
+  TargetFlags &
+  BackupFlags &
+  Partial<ClusterFlags> & { readonly hold?: boolean; readonly rehearsal?: boolean };
 
 export function addRestore(program: Command, context: Context): void {
   const command = program
@@ -29,6 +32,7 @@ export function addRestore(program: Command, context: Context): void {
     )
     .argument('[backup...]', 'restore the most advanced of these backups, archives and data directories')
     .option('--hold', 'run no timer or started action until `kimberlite work release`')
+    .option('--rehearsal', 'make a throwaway copy: forget tenant moves, and read nothing after the target')
     .action((paths: string[], flags: Flags) => restore(context, paths, flags));
   for (const option of Object.values(layoutOptions)) command.addOption(option());
   command.option(
@@ -51,6 +55,7 @@ async function restore(context: Context, paths: readonly string[], flags: Flags)
     at: _at,
     before: _before,
     hold,
+    rehearsal,
     unchecked,
     cluster: _cluster,
     keyFile: _key,
@@ -63,6 +68,7 @@ async function restore(context: Context, paths: readonly string[], flags: Flags)
   const options = {
     until: targetOf(flags),
     hold,
+    isRehearsal: rehearsal,
     unchecked,
     // Prefer the access settings of a source in a bucket, because a local path's lack the bucket's endpoint and
     // credentials.

@@ -1,7 +1,10 @@
 // Turns measurements of the hosts into findings. A host that already has a node gets only warnings, because a fatal
-// finding would stop a command that may be repairing that node.
+// finding would stop a command that may be repairing that node. The exceptions are a restore and a new archive, which
+// stop something that works.
+import { freeBytesFor } from '@kimberlite/backup';
+import { layout } from '../hosts/index.ts';
 import type { Finding } from './finding.ts';
-import type { ClockRange } from './probe.ts';
+import type { ClockRange, Disks } from './probe.ts';
 import { type BrokenLink, type Domain, isWeb, type Measured, type Survey } from './survey.ts';
 
 const [mib, gib] = [2 ** 20, 2 ** 30];
@@ -12,6 +15,14 @@ const [mib, gib] = [2 ** 20, 2 ** 30];
 const advised = { memoryBytes: 3 * gib, freeBytes: 8 * gib, share: 0.85 } as const;
 /** The least free disk space with which a node can keep its first log files and checkpoints. */
 const freeBytesMin = 128 * mib;
+/** The free space for a build or the configuration: the least that a new host needs, and what leaves room to upgrade. */
+const systemBytes = { min: 16 * mib, advised: 256 * mib } as const;
+/** What the manual advises for an archiver's spool: this many times the data, and this much for the log. */
+const spoolAdvised = { factor: 3, logBytes: 512 * mib } as const;
+/** The least that an archiver's first base takes, with the log that it fetches meanwhile. */
+const baseBytesMin = 8 * mib;
+/** A restore holds the downloaded base and the new data directory at once, and a long log adds working files. */
+const restoreFactor = { min: 2, advised: 4 } as const;
 /** A sync that takes longer counts as slow. An SSD is several times faster, even over a cloud's network. */
 const slowSyncMs = 20;
 /**
@@ -56,6 +67,63 @@ function machineChecks({ machine, state, syncMs }: Measured, dataBytes: number):
       `Give it ${sizeText(advised.memoryBytes)}, or see docs/operations/sizing.md.`,
     ],
     !isClockSynchronized && [false, 'the clock is not synchronized', syncTime],
+  ];
+}
+
+/** Checks the disks other than the data's, which are often one small root disk. */
+function systemChecks({ data, builds, config }: Disks, isFresh: boolean): readonly Check[] {
+  return (builds.device === config.device ? [builds] : [builds, config]).map(
+    ({ directory, device, freeBytes }) =>
+      device !== data.device &&
+      freeBytes < systemBytes.advised && [
+        isFresh && freeBytes < systemBytes.min,
+        `${directory} has ${sizeText(freeBytes)} free for Kimberlite's own files`,
+        `Leave at least ${sizeText(systemBytes.advised)} free on that disk.`,
+      ],
+  );
+}
+
+function restoreCheck({ data, leftoverBytes }: Disks, restoredBytes: number): Check {
+  const [freeBytes, wantedBytes] = [data.freeBytes + leftoverBytes, restoreFactor.advised * restoredBytes];
+  return (
+    freeBytes < wantedBytes && [
+      freeBytes < restoreFactor.min * restoredBytes,
+      `${data.directory} has ${sizeText(freeBytes)} free to restore ${sizeText(restoredBytes)} of data`,
+      `Leave ${sizeText(wantedBytes)} free there, for example by deleting data that was set aside earlier.`,
+    ]
+  );
+}
+
+/**
+ * Checks the disk of the archiver's spool. Any host's archiver may be the one that takes an archive's first base, so a
+ * new archive needs the space on each. `addedBytes` are about to be written to the data's disk.
+ */
+function spoolCheck({ spool, data }: Disks, isNewArchive: boolean, stateBytes: number, addedBytes: number): Check {
+  const freeBytes = Math.max(0, spool.freeBytes - (spool.device === data.device ? addedBytes : 0));
+  const baseBytes = Math.max(stateBytes, baseBytesMin);
+  const wantedBytes = freeBytesFor(spoolAdvised.factor * baseBytes + spoolAdvised.logBytes);
+  const fitsBase = freeBytes >= freeBytesFor(baseBytes);
+  const outlook = fitsBase ? '' : `, too little for a backup of ${sizeText(baseBytes)}`;
+  return (
+    freeBytes < (isNewArchive ? wantedBytes : freeBytesFor(spoolAdvised.factor * baseBytes)) && [
+      isNewArchive && !fitsBase,
+      `${spool.directory} has ${sizeText(freeBytes)} free for the archiver's spool${outlook}`,
+      `Free ${sizeText(wantedBytes)} there, or mount such a volume at ${layout.archiver.stateDirectory}. The archiver leaves 4 GiB to the host's other programs.`,
+    ]
+  );
+}
+
+function diskChecks({ disks, state }: Measured, hosts: readonly Measured[], cluster: ClusterFacts): readonly Check[] {
+  if (disks === undefined) return [];
+  const { archive, restoredBytes } = cluster;
+  // A node's files also hold replaced data until it compacts them, so the smallest size is the most exact.
+  const sizes = hosts.flatMap((each) => each.disks?.stateBytes || []);
+  const stateBytes = restoredBytes ?? (sizes.length === 0 ? 0 : Math.min(...sizes));
+  const addedBytes = (restoredBytes ?? (disks.stateBytes === 0 ? stateBytes : 0)) - disks.leftoverBytes;
+  return [
+    ...systemChecks(disks, state === 'fresh'),
+    restoredBytes !== undefined && restoreCheck(disks, restoredBytes),
+    archive !== undefined && spoolCheck(disks, archive === 'new', stateBytes, addedBytes),
   ];
 }
 
@@ -136,15 +204,21 @@ export interface ClusterFacts {
   readonly dataBytes: number;
   /** Whether every member works, so that the run repairs nothing. */
   readonly isHealthy: boolean;
+  /** Whether the hosts' archivers are about to begin an archive, or continue one. Undefined without archivers. */
+  readonly archive?: 'new' | 'continued' | undefined;
+  /** The size of the state that each host is about to restore. */
+  readonly restoredBytes?: number;
 }
 
-export function judge(survey: Survey, { dataBytes, isHealthy }: ClusterFacts): readonly Finding[] {
+export function judge(survey: Survey, cluster: ClusterFacts): readonly Finding[] {
+  const { dataBytes, isHealthy } = cluster;
   const { hosts, brokenLinks } = survey;
   const ownMs = offMs({ minMs: 0, maxMs: 0 }, hosts);
   return [
     ...hosts.flatMap((each) =>
       about(each.host.name, [
         ...machineChecks(each, dataBytes),
+        ...diskChecks(each, hosts, cluster),
         clockCheck(each, hosts),
         ...portChecks(each, isHealthy),
       ]),

@@ -7,6 +7,26 @@ const lifetimeMs = 60_000;
 export const dialTimeoutMs = 5000;
 const clockSamples = 5;
 
+export interface Disk {
+  /** The path that was asked for, or its nearest parent that exists. */
+  readonly directory: string;
+  readonly device: number;
+  readonly freeBytes: number;
+}
+
+/** The disks that a host's services write to. */
+export interface Disks {
+  readonly data: Disk;
+  /** Holds the archiver's spool. */
+  readonly spool: Disk;
+  readonly builds: Disk;
+  readonly config: Disk;
+  /** The size of the files in which the node keeps its state, without its log. */
+  readonly stateBytes: number;
+  /** The size of what an interrupted restore has left, which the next one deletes first. */
+  readonly leftoverBytes: number;
+}
+
 export interface Machine {
   readonly memoryBytes: number;
   /** The data directory, or its nearest parent that exists. */
@@ -21,6 +41,7 @@ export interface Machine {
 interface Calls {
   now(): number;
   machine(dataDir: string): Machine;
+  disks(paths: Record<'data' | 'spool' | 'builds' | 'config', string>, workDir: string | null): Disks;
   /** The median time of a small durable write. */
   syncMs(directory: string): number | string;
   /** Answers each connection with `greeting`, until the program ends. */
@@ -32,15 +53,28 @@ const program = `
 const [fs, net, os, path] = ['fs', 'net', 'os', 'path'].map((name) => require('node:' + name));
 const forEach = (addresses, start) =>
   Promise.all(addresses.map((each) => new Promise((end) => start(each, end).on('error', ({ code }) => end(String(code))))));
+const diskAt = (directory) => {
+  while (!fs.existsSync(directory)) directory = path.dirname(directory);
+  const { bavail, bsize, type } = fs.statfsSync(directory);
+  return { directory, device: fs.statSync(directory).dev, freeBytes: bavail * bsize, type };
+};
+const bytesIn = (directory, suffix, recursive) =>
+  (directory !== null && fs.existsSync(directory) ? fs.readdirSync(directory, { recursive }) : [])
+    .filter((name) => name.endsWith(suffix))
+    .reduce((sum, name) => sum + (fs.statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0), 0);
 const calls = {
   now: Date.now,
-  machine(directory) {
-    while (!fs.existsSync(directory)) directory = path.dirname(directory);
-    const { bavail, bsize, type } = fs.statfsSync(directory);
+  disks: (paths, workDir) => ({
+    ...Object.fromEntries(Object.entries(paths).map(([use, each]) => [use, diskAt(each)])),
+    stateBytes: bytesIn(paths.data, '.pack', false),
+    leftoverBytes: bytesIn(workDir, '', true),
+  }),
+  machine(dataDir) {
+    const { directory, freeBytes, type } = diskAt(dataDir);
     const time = require('node:child_process').spawnSync('timedatectl', ['show'], { timeout: 5000 });
     const isClockSynchronized = !String(time.stdout).includes('NTPSynchronized=no');
     const tmpfs = 0x01021994;
-    return { memoryBytes: os.totalmem(), directory, freeBytes: bavail * bsize, isInMemory: type === tmpfs, isClockSynchronized };
+    return { memoryBytes: os.totalmem(), directory, freeBytes, isInMemory: type === tmpfs, isClockSynchronized };
   },
   syncMs(directory) {
     try {

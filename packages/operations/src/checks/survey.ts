@@ -1,8 +1,8 @@
 import { lookup } from 'node:dns/promises';
 import { connect } from 'node:net';
 import type { Address } from '@kimberlite/node';
-import type { Host } from '../hosts/index.ts';
-import { type ClockRange, dialTimeoutMs, type Machine, Probe } from './probe.ts';
+import { type Host, layout } from '../hosts/index.ts';
+import { type ClockRange, dialTimeoutMs, type Disks, type Machine, Probe } from './probe.ts';
 
 export interface Listener extends Address {
   readonly key: 'peer' | 'client' | 'admin' | 'http' | 'https';
@@ -19,6 +19,8 @@ export interface Candidate {
   readonly address: string;
   readonly nodePath: string;
   readonly dataDir: string;
+  /** Where a restore is going to be built. */
+  readonly workDir?: string;
   /** `fresh`: its node has never run. `troubled`: its node is down or impaired. */
   readonly state: 'fresh' | 'working' | 'troubled';
   readonly listeners: readonly Listener[];
@@ -27,6 +29,7 @@ export interface Candidate {
 export interface Measured extends Candidate {
   /** The host's memory, disk and clock settings. Undefined if the program that measures them has failed. */
   readonly machine: Machine | undefined;
+  readonly disks: Disks | undefined;
   readonly clock: ClockRange;
   /** The median time of a durable write, or an error code. Measured only on a fresh host. */
   readonly syncMs: number | string | undefined;
@@ -85,13 +88,20 @@ function dial(address: Address): Promise<Dialled> {
 
 async function measure(candidate: Candidate, probe: Probe): Promise<Measured> {
   const machine = await probe.call('machine', candidate.dataDir);
+  const paths = {
+    data: candidate.dataDir,
+    spool: layout.archiver.stateDirectory,
+    builds: layout.builds,
+    config: layout.node.configDirectory,
+  };
+  const disks = await probe.call('disks', paths, candidate.workDir ?? null);
   const clock = await probe.clock();
   const syncMs = machine && candidate.state === 'fresh' ? await probe.call('syncMs', machine.directory) : undefined;
   const wanted = candidate.listeners.filter(({ isTaken }) => !isTaken);
   const codes = await probe.call('listen', wanted, candidate.host.name);
   const opened = wanted.filter((_, i) => codes?.[i] === null);
   const refused = wanted.flatMap((listener, i) => (codes?.[i] ? [{ code: codes[i], ...listener }] : []));
-  return { machine: codes && machine, clock, syncMs, opened, refused, ...candidate };
+  return { machine: codes && machine, disks, clock, syncMs, opened, refused, ...candidate };
 }
 
 export const isWeb = ({ key }: Listener): boolean => key === 'http' || key === 'https';

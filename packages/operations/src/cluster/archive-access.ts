@@ -2,6 +2,7 @@ import { parseS3Url, s3Url } from '@kimberlite/backup';
 import { fail } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
 import type { ClusterDirectory } from '../directory/cluster-directory.ts';
+import type { NewFile } from '../directory/new-files.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 type Directory = Pick<ClusterDirectory, 'file' | 'has' | 'read'>;
@@ -24,6 +25,12 @@ export const storeVariables = [
   'KIMBERLITE_S3_VIRTUAL_HOSTS',
 ] as const;
 export type StoreVariables = { readonly [Name in (typeof storeVariables)[number]]?: string };
+
+export const storeFile = (variables: StoreVariables): NewFile => ({
+  name: archiveFiles.store,
+  text: `${JSON.stringify(variables, null, 2)}\n`,
+  isSecret: true,
+});
 
 /** Each cluster has a prefix of its own, so a restored one never touches the archive from which it came. */
 export const archiveLocation = (to: string, clusterId: string): string => `${s3Url(parseS3Url(to))}/${clusterId}`;

@@ -8,7 +8,7 @@ import { fail, reportOf } from '@kimberlite/tooling';
 import { fileNames } from '../directory/credential-files.ts';
 import { readCredential } from '../directory/read-keys.ts';
 import { readFile } from '../hosts/index.ts';
-import { archiveFiles, readStoreVariables, type StoreVariables } from './archive-access.ts';
+import { archiveFiles, readStoreVariables, storeFile, type StoreVariables } from './archive-access.ts';
 import { archiverPaths, installerOf } from './archiver-files.ts';
 import type { Cluster } from './model.ts';
 
@@ -73,8 +73,7 @@ export async function prepareStore({ directory, spec, requests, env }: Cluster):
   const keep = (name: string, text: string): void => {
     if (!directory.has(name) || directory.read(name) !== text) directory.write({ name, text, isSecret: true });
   };
-  const keepVariables = (variables: StoreVariables): void =>
-    keep(archiveFiles.store, `${JSON.stringify(variables, null, 2)}\n`);
+  const keepVariables = (variables: StoreVariables): void => keep(archiveFiles.store, storeFile(variables).text);
   if (directory.has(archiveFiles.store) && requests.renewBackupCredentials !== true) {
     const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret, ...place } = readStoreVariables(directory);
     if (!needsKey) return keepVariables(place);

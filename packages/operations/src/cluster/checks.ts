@@ -1,14 +1,17 @@
 import { checkConfig } from '@kimberlite/node';
 import { reportFindings } from '../checks/finding.ts';
-import { judge } from '../checks/judge.ts';
+import { type ClusterFacts, judge } from '../checks/judge.ts';
 import { type Candidate, type Listener, surveyHosts } from '../checks/survey.ts';
 import type { ConfigValues } from '../init/node-config.ts';
+import { archiveLocation } from './archive-access.ts';
+import { knownArchives } from './archive-checks.ts';
 import type { Feature, MemberState, Observation } from './model.ts';
 import { dataDirOf } from './node-files.ts';
 import { rowOf, troubleOf } from './quorum.ts';
+import { markerName } from './restore-marker.ts';
 
 /** The addresses on which a node with this configuration listens. Null if the configuration is invalid. */
-function listenersOf(values: ConfigValues | null): readonly Omit<Listener, 'isTaken'>[] | null {
+export function listenersOf(values: ConfigValues | null): readonly Omit<Listener, 'isTaken'>[] | null {
   const checked = checkConfig(values ?? {});
   if (!checked.ok) return null;
   const {
@@ -42,6 +45,20 @@ function candidateOf({ isNew, status }: Observation, member: MemberState): Candi
   };
 }
 
+/**
+ * Whether this run begins an archive. An archive that still lacks its first base does not count while the run may be
+ * repairing a node, and a restore has checked the disks before it stopped the old cluster.
+ */
+function archiveOf(
+  { spec, clusterId, status, isNew, directory }: Observation,
+  isHealthy: boolean,
+): ClusterFacts['archive'] {
+  if (spec.backup === undefined) return undefined;
+  const known = knownArchives(status).map(({ location }) => location);
+  if (known.includes(archiveLocation(spec.backup.to, clusterId)) || directory.has(markerName)) return 'continued';
+  return isNew || isHealthy || known.some((location) => location.endsWith(`/${clusterId}`)) ? 'new' : 'continued';
+}
+
 /** Examines the hosts before a run changes them. */
 export const checks: Feature = {
   async check(observation) {
@@ -52,6 +69,6 @@ export const checks: Feature = {
     );
     const isHealthy = members.every(({ replica }) => troubleOf(status, replica) === null);
     const dataBytes = rowOf(status, status?.primary ?? null)?.diskUsedBytes ?? 0;
-    reportFindings(judge(survey, { isHealthy, dataBytes }), messages);
+    reportFindings(judge(survey, { isHealthy, dataBytes, archive: archiveOf(observation, isHealthy) }), messages);
   },
 };

@@ -1,9 +1,10 @@
-import { type ConfigProblem, explainProblems, parseConfigText } from '@kimberlite/node';
+import { backupProtocol, type ConfigProblem, explainProblems, parseConfigText } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import { z } from 'zod';
 import { readable } from '../directory/directory-login.ts';
 import * as remote from '../hosts/index.ts';
 import type { ConfigValues } from '../init/node-config.ts';
+import { dataFunctions, isMountPoint, moveDataIn } from './data-directory.ts';
 import type { DesiredFile, HostFacts, HostRecord } from './model.ts';
 import type { HostControl } from './ports.ts';
 
@@ -26,14 +27,20 @@ const workOf = (unit: string): string => `${ownDirectory}/${unit}`;
 
 const commandTimeoutMs = 180_000;
 
-const recordSchema = z.object({ clusterId: z.string(), revision: z.string(), by: z.string(), isFounded: z.boolean() });
+const recordSchema = z.object({
+  clusterId: z.string(),
+  revision: z.string(),
+  by: z.string(),
+  isFounded: z.boolean(),
+  replacement: backupProtocol.replacement.extend({ revision: z.string() }).optional(),
+});
 
-const describe = `
+const describe = `${dataFunctions}
 if [ -e "$1" ]; then cat -- "$1"; fi; printf '\\0'
 if [ -e "$2" ]; then cat -- "$2"; fi; printf '\\0'
 shift 2
 for directory; do
-  if [ -e "$directory" ]; then find -H "$directory" -mindepth 1 ! -name lost+found -print -quit; fi
+  if has_data "$directory"; then echo yes; fi
 done`;
 
 const clearStage = `
@@ -159,11 +166,13 @@ export function controlOf(host: remote.Host): HostControl {
     async createData(dataDir, fill) {
       // Build the data in a staging directory. No node ever runs on it, so a leftover from an interrupted run can be
       // deleted.
-      const staged = `${dataDir}.new`;
-      await remote.ensureDirectory(host, stateDirectory, { owner: user, group: user, mode: 0o700 });
+      const isMounted = await isMountPoint(host, dataDir);
+      const staged = isMounted ? `${dataDir}/unfinished-data` : `${dataDir}.new`;
+      for (const path of isMounted ? [stateDirectory, dataDir] : [stateDirectory])
+        await remote.ensureDirectory(host, path, { owner: user, group: user, mode: 0o700 });
       await run('remove an unfinished data directory', ['rm', '-rf', '--', staged]);
       await fill(staged);
-      await run(`create ${dataDir}`, script('mv -T -- "$1" "$2"; sync -- "${2%/*}"', staged, dataDir));
+      await moveDataIn(host, staged, dataDir);
     },
     format: (software, dataDir) =>
       run(

@@ -15,7 +15,7 @@ const { unit } = layout.node;
  * The file in the cluster's directory that holds a copy of the certificate named by `acme.ca`. With the copy, the
  * directory also works on a workstation that lacks the original.
  */
-const caName = 'acme-ca.pem';
+export const acmeCaName = 'acme-ca.pem';
 const withoutDomains = /^0\.[1-5]\./;
 
 /**
@@ -81,7 +81,7 @@ export const https: Feature = {
       throw fail('ConfigInvalid', `Version ${build.version} cannot serve a domain on port 443.`, fix);
     }
     const ca = spec.acme?.ca;
-    if (ca === undefined || (!directory.has(ca) && directory.has(caName))) return;
+    if (ca === undefined || (!directory.has(ca) && directory.has(acmeCaName))) return;
     const certificates = directory.read(ca).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
     if (certificates === null)
       throw fail(
@@ -90,8 +90,8 @@ export const https: Feature = {
         "Set `acme.ca` to the PEM file of the ACME server's CA.",
       );
     const text = `${certificates.join('\n')}\n`;
-    if (!directory.has(caName) || directory.read(caName) !== text)
-      directory.write({ name: caName, text, isSecret: false });
+    if (!directory.has(acmeCaName) || directory.read(acmeCaName) !== text)
+      directory.write({ name: acmeCaName, text, isSecret: false });
   },
 
   settings({ spec: { domain, acme } }) {
@@ -100,7 +100,7 @@ export const https: Feature = {
       domains: domain,
       ...(acme?.directory !== undefined && { acmeDirectory: acme.directory }),
       ...(acme?.email !== undefined && { acmeEmail: acme.email }),
-      ...(acme?.ca !== undefined && { acmeCa: caName }),
+      ...(acme?.ca !== undefined && { acmeCa: acmeCaName }),
     };
   },
 

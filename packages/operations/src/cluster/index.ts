@@ -2,7 +2,7 @@ export { clusterRestore, type ClusterRestoreOptions } from './restore.ts';
 export type { SpecFlag } from './spec-file.ts';
 export { clusterUp, type UpResult } from './up.ts';
 export { editSecrets, type EnvOptions, type EnvResult, rotateSignIn, secretNames } from './env.ts';
-export { ownArchiveOf } from './own-archive.ts';
+export { ownArchiveOf, workingVariablesOf } from './own-archive.ts';
 export { ownDomainOf } from './own-domain.ts';
 export { generateSecret } from './secret-store.ts';
 export type * from './model.ts';

@@ -4,12 +4,13 @@ import { fail, type StatusDocument } from '@kimberlite/tooling';
 import { asUser, kimberlite, layout, runChecked, script } from '../hosts/index.ts';
 import type { Change, NamedReplica } from '../member/changes.ts';
 import { askPrimary } from '../operate.ts';
+import { setDataAside } from './data-directory.ts';
 import type { MemberState } from './model.ts';
 import { dataDirOf } from './node-files.ts';
 import { mayStop, rowOf, troubleOf, votersOf } from './quorum.ts';
 import { retire } from './removed-hosts.ts';
 import type { Session } from './session.ts';
-import { forgetNode, setDataAside, stopUnits } from './vacate.ts';
+import { forgetNode, stopUnits } from './vacate.ts';
 
 const { user, unit, configDirectory } = layout.node;
 
@@ -80,16 +81,11 @@ async function changeGroup(
 }
 
 /** Stops the host's node, and sets aside the data of its former replica and of the one that it is to run. */
-async function vacate({ messages }: Session, { host, name, facts, config }: MemberState): Promise<void> {
+async function vacate({ messages }: Session, { host, facts, config }: MemberState): Promise<void> {
   await stopUnits(host, unit);
   if (facts.config !== null && dataDirOf(facts.config) !== dataDirOf(config))
     await setDataAside(host, dataDirOf(facts.config), messages);
-  if (await setDataAside(host, dataDirOf(config), messages)) return;
-  throw fail(
-    'DirectoryNotEmpty',
-    `${dataDirOf(config)} on ${name} is a mount point, and cannot be set aside.`,
-    'Mount the volume at its parent directory, and run the command again.',
-  );
+  await setDataAside(host, dataDirOf(config), messages);
 }
 
 /** Turns a member's host into an empty one, which the next plan lets join. */

@@ -20,6 +20,8 @@ export interface Requests {
   readonly overwrite?: boolean;
   /** The host whose data is set aside, so that its node copies the state from the other nodes. */
   readonly rebuild?: string | undefined;
+  /** Lifts the mark that a restore has replaced this cluster. */
+  readonly revive?: boolean;
 }
 
 /** Which version of the cluster's directory a host last received. */
@@ -30,6 +32,8 @@ export interface HostRecord {
   readonly by: string;
   /** Whether every original member has its data directory. While this is false, no node can have started. */
   readonly isFounded: boolean;
+  /** Set by a restore that has replaced the cluster with the cluster `by`. `revision` is the one that the host had. */
+  readonly replacement?: { readonly by: string; readonly atMs: number; readonly revision: string } | undefined;
 }
 
 /** The state in which a host was found, as opposed to its desired state. */

@@ -67,20 +67,23 @@ function effectOf(before: ConfigValues | null, after: ConfigValues): Effect {
   return changed.every((key) => reloading.includes(key)) ? 'reload' : 'restart';
 }
 
+/** The certificates and keys that a node's configuration names, and that `up` copies because the directory has them. */
+export const copiedNames = (directory: Cluster['directory'], config: ConfigValues): readonly string[] =>
+  configKeys
+    .filter(({ key }) => keyDefinitions[key].isPath && !['dataDir', 'site', 'functions', 'machine'].includes(key))
+    .flatMap(({ key }) => config[key] ?? [])
+    .map((path) => posix.relative(configDirectory, posix.resolve(configDirectory, path)))
+    .filter((name) => !name.startsWith('..') && directory.has(name));
+
 /** node.yaml, and the certificates and keys in the directory that it names. */
 export function nodeFiles({ directory }: Cluster, member: Member, config: ConfigValues): readonly DesiredFile[] {
   const file = (name: string, content: string, effect: Effect): DesiredFile => {
     return { path: posix.resolve(configDirectory, name), content, group: user, mode: 0o640, unit, effect };
   };
-  const named = configKeys
-    .filter(({ key }) => keyDefinitions[key].isPath && !['dataDir', 'site', 'functions', 'machine'].includes(key))
-    .flatMap(({ key }) => config[key] ?? [])
-    .map((path) => posix.relative(configDirectory, posix.resolve(configDirectory, path)))
-    .filter((name) => !name.startsWith('..') && directory.has(name));
   const heading = `# \`kimberlite cluster up\` replaces this file. Edit ${specName} instead.\n`;
   const text = heading + nodeConfigFile(config, member.address).file.text;
   return [
-    ...named.map((name) => file(name, directory.read(name), 'reload')),
+    ...copiedNames(directory, config).map((name) => file(name, directory.read(name), 'reload')),
     file(layout.node.config, text, effectOf(member.facts?.config ?? null, config)),
   ];
 }

@@ -2,6 +2,7 @@ import { fail } from '@kimberlite/tooling';
 import { layout } from '../hosts/index.ts';
 import type { Cluster, Target } from './model.ts';
 import { changedElsewhere, readRecord } from './record.ts';
+import { refuseMarkedHosts } from './replacement.ts';
 import { specName } from './spec.ts';
 
 const { unit, configDirectory, stateDirectory } = layout.node;
@@ -36,7 +37,12 @@ function refuseMistaken({ members, departed }: Cluster, { name, address, facts }
 }
 
 function refuseOldCopy(cluster: Cluster): void {
-  const [member] = changedElsewhere(cluster);
+  // The mark of a restore is no change from another copy, if this copy has the revision that the mark displaced.
+  const known = ['', ...readRecord(cluster.directory).revisions];
+  const member = changedElsewhere(cluster).find(({ facts }) => {
+    const displaced = facts?.record?.replacement?.revision;
+    return displaced === undefined || !known.includes(displaced);
+  });
   if (member === undefined || cluster.requests.overwrite === true) return;
   throw fail(
     'DirectoryOutdated',
@@ -76,6 +82,7 @@ function refuseEmptied({ members, newcomers, status, clusterId }: Cluster): void
 export function refuseMismatch(cluster: Cluster): void {
   const targets = [...cluster.members, ...cluster.newcomers];
   for (const target of targets) refuseForeign(cluster, target);
+  refuseMarkedHosts(cluster);
   refuseOldCopy(cluster);
   for (const target of targets) refuseMistaken(cluster, target);
   if (cluster.isNew) refuseIncomplete(cluster);

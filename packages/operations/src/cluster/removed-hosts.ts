@@ -6,7 +6,7 @@ import { addressOf } from './addresses.ts';
 import type { DraftDirectory } from './draft.ts';
 import { type KnownHost, knownHostAt, lookoutDays, readKnownHosts, setKnownHost } from './known-hosts.ts';
 import type { NodeEntry, Step } from './model.ts';
-import { dataDirOf } from './node-files.ts';
+import { copiedNames, dataDirOf } from './node-files.ts';
 import type { Ports } from './ports.ts';
 import { recordName } from './record.ts';
 import type { Session } from './session.ts';
@@ -73,7 +73,7 @@ async function clear({ observer, observation, messages }: Session, { ssh, addres
     const untilMs = ports.nowMs() + leaveMsMax;
     while ((await control.serviceFacts(layout.node.unit)).isActive && ports.nowMs() < untilMs)
       await ports.pause(pollMs);
-    await clearHost(host, dataDirOf(config), messages);
+    await clearHost(host, dataDirOf(config), messages, copiedNames(directory, config));
   }
   setKnownHost(directory, address, null);
 }

@@ -6,6 +6,7 @@ import { clusterFiles } from '../init/cluster-files.ts';
 import { newClusterId } from '../init/defaults.ts';
 import { layoutOf } from '../init/keep-layout.ts';
 import { withOwnSettings } from '../init/keep-settings.ts';
+import type { ConfigValues } from '../init/node-config.ts';
 import { readOldCluster } from '../init/old-cluster.ts';
 import type { Messages } from '../messages.ts';
 import type { DraftDirectory } from './draft.ts';
@@ -13,18 +14,21 @@ import { knownHostsName } from './known-hosts.ts';
 import type { NodeEntry } from './model.ts';
 import { recordFile, recordName } from './record.ts';
 import { filesOfReplica } from './removed-hosts.ts';
+import { specName } from './spec.ts';
 
 const keptKeys: readonly string[] = [fileNames.ca, fileNames.caKey, fileNames.signingKey, fileNames.authKeys];
 
 /**
  * The files to write and to remove in the cluster's directory when a restore replaces the old cluster with a new one.
- * The keys and secrets are kept, so the application's users stay signed in.
+ * The keys and secrets are kept, so the application's users stay signed in. So are the nodes' settings, except those
+ * that `isDropped` names.
  */
 export async function successorFiles(
   directory: DraftDirectory,
   entries: readonly NodeEntry[],
   addresses: readonly string[],
   messages: Messages,
+  isDropped: (key: string) => boolean = () => false,
 ): Promise<{ files: NewFile[]; obsolete: string[] }> {
   const old = readOldCluster(directory.path);
   const warn = (text: string): void => messages.warn(`warning: ${text}`);
@@ -42,8 +46,12 @@ export async function successorFiles(
     () => {},
   );
   const plan = { clusterId: newClusterId(), hosts, ...places, settings: old.settings };
-  const generated = await clusterFiles(withOwnSettings(plan, old, {}, warn), old.keys);
-  const edited = directory.changed.map((name) => ({ name, text: directory.read(name), isSecret: false }));
+  const inherited = withOwnSettings(plan, old, {}, warn);
+  const keep = (values: ConfigValues = {}) =>
+    Object.fromEntries(Object.entries(values).filter(([key]) => !isDropped(key)));
+  const settings = { settings: keep(inherited.settings), ownSettings: (inherited.ownSettings ?? []).map(keep) };
+  const generated = await clusterFiles({ ...inherited, ...settings }, old.keys);
+  const edited = directory.changed.map((name) => ({ name, text: directory.read(name), isSecret: name !== specName }));
   return {
     files: [
       ...edited,

@@ -2,21 +2,13 @@ import { posix } from 'node:path';
 import type { Restored } from '@kimberlite/backup';
 import { fail } from '@kimberlite/tooling';
 import { readable } from '../directory/directory-login.ts';
-import {
-  ensureDirectory,
-  ensureUser,
-  type Host,
-  kimberlite,
-  layout,
-  runChecked,
-  script,
-  type Software,
-} from '../hosts/index.ts';
-import type { ConfigValues } from '../init/node-config.ts';
+import { ensureDirectory, ensureUser, kimberlite, layout, runChecked, script, type Software } from '../hosts/index.ts';
 import type { Messages } from '../messages.ts';
 import { archiveFiles, readStoreVariables } from './archive-access.ts';
+import { moveDataIn } from './data-directory.ts';
 import type { DraftDirectory } from './draft.ts';
 import { dataDirOf } from './node-files.ts';
+import type { RestoreTarget } from './restore-checks.ts';
 import type { Until } from './restore-source.ts';
 
 // Each host reads the archive itself, so the data never passes through the operator's machine.
@@ -26,12 +18,7 @@ const { user, stateDirectory, configDirectory } = layout.node;
 /** The timeout of a restore on one host, which downloads and replays the whole state. */
 const replayMsMax = 24 * 3_600_000;
 
-/**
- * The directory in which a restore is built. It lies beside the data directory, so that a rename puts the result in
- * place. No node ever runs on it.
- */
-const workOf = (config: ConfigValues): string => posix.join(posix.dirname(dataDirOf(config)), 'unfinished-restore');
-const stagedOf = (config: ConfigValues): string => `${workOf(config)}/${config['clusterId']}`;
+const stagedOf = ({ workDir, config }: RestoreTarget): string => `${workDir}/${config['clusterId']}`;
 
 // The script that replays the archive on a host. Its standard input has three files in base64, and then the environment
 // variables. If the operator disconnects, writing to standard output fails, which ends the replay.
@@ -61,6 +48,7 @@ export interface Replay {
    * access key.
    */
   readonly usesMetadata: boolean;
+  readonly isRehearsal: boolean;
   readonly messages: Messages;
 }
 
@@ -71,8 +59,8 @@ export function targetText(until: NonNullable<Until>): string {
   return new Date(Math.floor(until.timestamp / 1000)).toISOString().replace('Z', `${micros}Z`);
 }
 
-function inputOf(directory: DraftDirectory, config: ConfigValues): string {
-  const { clusterId, replica, replicas, checkpointInterval, protocolVersionMax, machine } = config;
+function inputOf(directory: DraftDirectory, target: RestoreTarget): string {
+  const { clusterId, replica, replicas, checkpointInterval, protocolVersionMax, machine, deploys } = target.config;
   const node = {
     clusterId,
     replica,
@@ -82,7 +70,9 @@ function inputOf(directory: DraftDirectory, config: ConfigValues): string {
     checkpointInterval,
     protocolVersionMax,
     machine: machine && posix.resolve(configDirectory, String(machine)),
-    dataDir: stagedOf(config),
+    // The restore warns if the archive has an application that this setting would leave unserved.
+    deploys,
+    dataDir: stagedOf(target),
   };
   const { key, storeCa } = archiveFiles;
   const files = [JSON.stringify(node), directory.read(key), directory.has(storeCa) ? directory.read(storeCa) : ''];
@@ -91,23 +81,22 @@ function inputOf(directory: DraftDirectory, config: ConfigValues): string {
 }
 
 /** Restores a node's data beside its data directory. */
-export async function replayOn(
-  host: Host,
-  software: Software,
-  config: ConfigValues,
-  options: Replay,
-): Promise<Restored> {
-  const { directory, location, until, usesMetadata, messages } = options;
+export async function replayOn(target: RestoreTarget, software: Software, options: Replay): Promise<Restored> {
+  const { directory, location, until, usesMetadata, isRehearsal, messages } = options;
+  const { host, config, workDir } = target;
   await ensureUser(host, user);
-  await ensureDirectory(host, stateDirectory, { owner: user, group: user, mode: 0o700 });
+  const isInside = posix.dirname(workDir) === dataDirOf(config);
+  for (const path of isInside ? [stateDirectory, dataDirOf(config)] : [stateDirectory])
+    await ensureDirectory(host, path, { owner: user, group: user, mode: 0o700 });
   const flags = [
     ...(until === undefined ? [] : ['--at', targetText(until)]),
     ...('machine' in config ? [] : ['--hold']),
+    ...(isRehearsal ? ['--rehearsal'] : []),
     ...(usesMetadata ? ['--metadata-credentials'] : []),
   ];
-  const command = script(replay, workOf(config), ...kimberlite(software, 'restore', location, '--json', ...flags));
+  const command = script(replay, workDir, ...kimberlite(software, 'restore', location, '--json', ...flags));
   const { code, stdout, stderr } = await host.run(command, {
-    input: inputOf(directory, config),
+    input: inputOf(directory, target),
     timeoutMs: replayMsMax,
   });
   type Answer = Restored & { readonly error?: { readonly code: string; readonly message: string } };
@@ -123,14 +112,12 @@ export async function replayOn(
   return answer;
 }
 
-export const isStaged = async (host: Host, config: ConfigValues): Promise<boolean> =>
-  (await host.run(['test', '-d', stagedOf(config)])).code === 0;
+export const isStaged = async (target: RestoreTarget): Promise<boolean> =>
+  (await target.host.run(['test', '-d', stagedOf(target)])).code === 0;
 
-/**
- * Moves the restored data to the node's data directory. Fails, and changes nothing, unless that directory is empty or
- * missing.
- */
-export async function placeStaged(host: Host, config: ConfigValues): Promise<void> {
-  const move = 'mv -T -- "$1" "$2"; sync -- "${2%/*}/"; rm -rf -- "${1%/*}"';
-  await runChecked(host, `create ${dataDirOf(config)}`, script(move, stagedOf(config), dataDirOf(config)));
+/** Moves the restored data to the node's data directory. Fails, and changes nothing, if that directory has data. */
+export async function placeStaged(target: RestoreTarget): Promise<void> {
+  const { host, config, workDir } = target;
+  await moveDataIn(host, stagedOf(target), dataDirOf(config));
+  await runChecked(host, `remove ${workDir}`, ['rm', '-rf', '--', workDir]);
 }

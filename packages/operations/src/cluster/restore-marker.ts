@@ -9,7 +9,23 @@ import type { Feature } from './model.ts';
 // The marker file that commits a restore. It is written once every host has the restored data beside its old data.
 // Until then, `cluster up` still runs the old cluster. Afterwards, the cluster's directory belongs to the new cluster.
 
-const markerName = 'restoring.json';
+export const markerName = 'restoring.json';
+
+/** What a restore records in the bucket and on the old hosts, once it is committed. */
+const successionSchema = z.object({
+  /** The id of the new cluster. */
+  by: z.string(),
+  atMs: z.number(),
+  /** The cluster whose archive was restored, and up to which position. */
+  from: z.string(),
+  position: z.number(),
+  /** The clusters that are replaced, and the op at which the archive of each ended. */
+  replaced: z.array(z.object({ cluster: z.string(), lastOp: z.number() })),
+  /** The ssh destinations of the old hosts that the new cluster does not use. */
+  formerHosts: z.array(z.string()),
+});
+
+export type Succession = z.output<typeof successionSchema>;
 
 const markerSchema = z.object({
   /** Identifies the restore's arguments. A later command with equal arguments resumes this restore. */
@@ -28,6 +44,9 @@ const markerSchema = z.object({
     .nullable(),
   /** Whether each host has the restored data in place. `up` can do the rest. */
   isPlaced: z.boolean(),
+  /** Absent for a rehearsal, and for a restore that release 0.6.0 began. */
+  succession: successionSchema.optional(),
+  isRehearsal: z.boolean().optional(),
 });
 
 export type RestoreMarker = z.output<typeof markerSchema>;

@@ -77,6 +77,12 @@ export class SpecFile {
     this.write();
   }
 
+  remove(...keys: readonly (keyof ClusterSpec)[]): void {
+    for (const key of keys) this.document.delete(key);
+    this.spec = this.validate();
+    this.write();
+  }
+
   /** An error that names the line or flag of each problem. */
   failure(problems: readonly SpecProblem[]): Error {
     const lines = problems.map(({ path, message }) => `${this.placeOf(path)}: ${nameOf(path)} ${message}`);

@@ -4,6 +4,7 @@ import type { Observation, Step } from './model.ts';
 import { type Plan, planOf } from './plan.ts';
 import { troubleOf } from './quorum.ts';
 import { changedElsewhere } from './record.ts';
+import { revivalSteps } from './replacement.ts';
 import { readMarker } from './restore-marker.ts';
 import { allEnded, type Session, type SessionOptions, withSession } from './session.ts';
 
@@ -35,10 +36,10 @@ const restartsMax = 2;
 const settleMsMax = 10_000;
 const pollMs = 250;
 
-async function planFor(session: Session): Promise<Plan> {
+async function planFor(session: Session, first: readonly Step[] = []): Promise<Plan> {
   const { observation, observer } = session;
   const items = await Promise.all(observer.features.map(async (feature) => feature.plan?.(observation) ?? []));
-  return planOf(observation, [...items.flat(), ...(await memberItems(session))]);
+  return planOf(observation, [...first, ...items.flat(), ...(await memberItems(session))]);
 }
 
 function show({ messages, observation }: Session, { steps, remains }: Plan): void {
@@ -97,7 +98,7 @@ async function up(session: Session, options: UpOptions): Promise<UpResult> {
   const { observation: first, observer } = session;
   // A restored cluster does not count as new, because it already has its application.
   const wasNew = first.isNew && readMarker(first.directory) === null;
-  let plan = await planFor(session);
+  let plan = await planFor(session, await revivalSteps(first));
   if (plan.steps.length > 0) for (const feature of observer.features) await feature.check?.(first);
   const isDryRun = first.requests.dryRun === true;
   if (plan.steps.length > 0 || (isDryRun && plan.remains.length > 0)) show(session, plan);

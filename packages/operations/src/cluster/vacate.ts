@@ -1,10 +1,14 @@
 import { posix } from 'node:path';
 import { parseAddress } from '@kimberlite/node';
 import { canonicalHost } from '../directory/canonical-host.ts';
+import { fileNames, pairName } from '../directory/credential-files.ts';
 import { type Host, layout, runChecked, script } from '../hosts/index.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 import type { Messages } from '../messages.ts';
-import { installerOf } from './archiver-files.ts';
+import { archiverPaths, installerOf } from './archiver-files.ts';
+import { setDataAside } from './data-directory.ts';
+import { acmeCaName } from './https.ts';
+import { webhookName } from './webhook.ts';
 
 // Takes a node off its host. Each function can be repeated, and none deletes data.
 
@@ -29,30 +33,6 @@ export async function stopUnits(host: Host, ...units: readonly string[]): Promis
   await runChecked(host, `stop ${units.join(' and ')}`, script(disable, ...units), { timeoutMs: stopTimeoutMs });
 }
 
-// The script that sets a data directory aside. It first deletes acme.json, which holds the private key of the public
-// certificate.
-const moveAside = `
-[ -e "$1" ] && [ -n "$(find -H "$1" -mindepth 1 ! -name lost+found -print -quit)" ] || exit 0
-rm -f -- "$1/acme.json"
-if mountpoint -q -- "$1"; then echo mounted; exit; fi
-mv -T -- "$1" "$2"
-sync -- "\${2%/*}/"
-echo moved`;
-
-/**
- * Renames a stopped node's data directory, unless it is empty. False if it is a mount point, which cannot be renamed.
- */
-export async function setDataAside(host: Host, dataDir: string, messages: Messages): Promise<boolean> {
-  const time = new Date().toISOString().replace(/[-:.]/g, '');
-  const aside = posix.join(posix.dirname(dataDir), `set-aside-${time}-${posix.basename(dataDir)}`);
-  const outcome = (await runChecked(host, `set ${dataDir} aside`, script(moveAside, dataDir, aside))).trim();
-  if (outcome !== '')
-    messages.info(
-      `${host.name} keeps its former data in ${outcome === 'moved' ? aside : dataDir}, until you delete it.`,
-    );
-  return outcome !== 'mounted';
-}
-
 // The script deletes node.yaml last, because a repeated run reads it to find out which node the host had.
 const forget = 'rm -rf -- "$1/.up"; rm -f -- "$1/node.yaml"; [ ! -d "$1" ] || sync -- "$1"';
 
@@ -61,27 +41,60 @@ export async function forgetNode(host: Host): Promise<void> {
   await runChecked(host, "remove the node's configuration", script(forget, node.configDirectory));
 }
 
-// The script deletes only files. A subdirectory may hold data, as with the default `dataDir` of `init`.
-const dropFiles = `
+/** The names that `up` gives the files of any node, also of one that the host ran earlier. */
+const usualNames = [
+  ...Array.from({ length: 10 }, (_, replica) => replica)
+    .flatMap((replica) => [pairName(replica, 'node'), pairName(replica, 'peer')])
+    .flatMap((pair) => [`${pair}.pem`, `${pair}-key.pem`]),
+  ...[fileNames.ca, fileNames.authKeys, fileNames.signingKey, acmeCaName, webhookName],
+];
+
+/**
+ * The files that `up` writes into the configuration directories of a host, except node.yaml. Any other
+ * file there is the operator's, and may be the only copy.
+ */
+function writtenFiles(copied: readonly string[], hasArchiver: boolean): readonly string[] {
+  const { dropIn: _dropIn, environment, ...others } = archiverPaths;
+  return [
+    ...[...usualNames, ...copied].map((name) => posix.join(node.configDirectory, name)),
+    node.secrets,
+    // The environment file is last, because it tells a repeated run who has set up the archiver.
+    ...(hasArchiver ? [...Object.values(others), environment] : []),
+  ];
+}
+
+const dropFiles = 'for path; do rm -f -- "$path" "$path.unfinished"; done';
+
+const listFiles = `
 for directory; do
-  [ ! -d "$directory" ] || find -H "$directory" -mindepth 1 -maxdepth 1 ! -type d ! -name node.yaml -delete
+  [ ! -d "$directory" ] || find -H "$directory" -mindepth 1 -maxdepth 1 ! -type d ! -name node.yaml
 done`;
 
-/** Leaves only the data and the builds on a host whose node is no longer a member. */
-export async function clearHost(host: Host, dataDir: string, messages: Messages): Promise<void> {
+/**
+ * Deletes the configuration and the secrets that `up` gave a host whose node is no longer a member. `copied` names the
+ * operator's own certificates and keys that `up` copied there from the cluster's directory.
+ */
+export async function clearHost(
+  host: Host,
+  dataDir: string,
+  messages: Messages,
+  copied: readonly string[] = [],
+): Promise<void> {
+  const installer = await installerOf(host);
   // An archiver that was set up by hand may make the only backup, and hold the only copy of its key.
-  const keepsArchiver = (await installerOf(host)) === 'operator';
-  if (keepsArchiver)
+  if (installer === 'operator')
     messages.warn(
       `warning: ${host.name} keeps the archiver that was set up by hand. Move it and its key before you wipe the host.`,
     );
-  const services = keepsArchiver ? [node] : [archiver, node];
+  const services = installer === 'operator' ? [node] : [archiver, node];
   await stopUnits(host, ...services.map(({ unit }) => unit));
   await setDataAside(host, dataDir, messages);
-  await runChecked(
-    host,
-    'delete the secrets',
-    script(dropFiles, ...services.map(({ configDirectory }) => configDirectory)),
-  );
+  await runChecked(host, 'delete the secrets', script(dropFiles, ...writtenFiles(copied, installer === 'up')));
+  const places = services.map(({ configDirectory }) => configDirectory);
+  const kept = (await runChecked(host, 'list the remaining files', script(listFiles, ...places))).trim();
+  if (kept !== '')
+    messages.warn(
+      `warning: ${host.name} keeps files that \`cluster up\` did not write: ${kept.split('\n').join(', ')}. Delete any secrets among them.`,
+    );
   await forgetNode(host);
 }

@@ -8,7 +8,7 @@ import { specName } from './spec.ts';
 import { isOlder } from './upgrade.ts';
 
 /** The file with the URL, in the cluster's directory and on the hosts. */
-const webhookName = 'webhook.url';
+export const webhookName = 'webhook.url';
 
 /**
  * The entry that `--webhook-file` adds to cluster.yaml. It names the directory's own copy of the file, so that the

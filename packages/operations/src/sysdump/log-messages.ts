@@ -16,6 +16,8 @@ const knownMessages: readonly (string | RegExp)[] = [
   'the replica cannot continue',
   'this replica cannot continue',
   'this replica is quarantined',
+  'a restore has replaced this cluster',
+  'this cluster is no longer marked as replaced',
   'quarantine ended',
   'the data directory is an old copy',
   /^its committed log conflicts with that of replica [\d and]+ at op \d+/,
