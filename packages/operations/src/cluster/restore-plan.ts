@@ -1,4 +1,4 @@
-import { findArchive } from '@kimberlite/backup';
+import { findArchive, type FoundArchive, type StoreAccess } from '@kimberlite/backup';
 import { ownBuild } from '../hosts/index.ts';
 import type { Messages } from '../messages.ts';
 import { addressOf } from './addresses.ts';
@@ -64,14 +64,21 @@ export async function planReplacement(
   const watched = known.filter(({ cluster }) => replaced.includes(cluster) && !stopped.includes(cluster));
   if ([...watched, ...(isRunning ? [] : [newest])].some(({ pulse }) => pulse !== null)) await ports.pause(silenceMs);
   if (!isRunning) await checks.refuseWrittenArchive(newest, access);
-  for (const each of watched) {
-    if (!(await checks.isWritten(each, access))) continue;
-    messages.warn(
-      `warning: an archiver still writes to ${each.location}, so this restore replaces no cluster. Both will take writes.`,
-    );
+  if (await sparesAny(watched, access, messages))
     return { replaced: [], formerHosts: answers ? formerHostsOf(directory, spec, abandoned) : [], ...plan };
-  }
   return { replaced, formerHosts: formerHostsOf(directory, spec, abandoned), ...plan };
+}
+
+/** Whether an archiver has written to one of these archives. Its cluster is then in use, and must not be marked. */
+async function sparesAny(archives: readonly FoundArchive[], access: StoreAccess, messages: Messages): Promise<boolean> {
+  for (const archive of archives) {
+    if (!(await checks.isWritten(archive, access))) continue;
+    messages.warn(
+      `warning: an archiver still writes to ${archive.location}, so this restore replaces no cluster. Both will take writes.`,
+    );
+    return true;
+  }
+  return false;
 }
 
 function formerHostsOf(
@@ -86,20 +93,34 @@ function formerHostsOf(
   return [...new Set([...members, ...earlier])];
 }
 
-/** What to record once the hosts have restored `position`. It reads where the archives of the stopped clusters end. */
-export async function successionOf(plan: RestorePlan, position: number): Promise<Succession> {
+/**
+ * What to record once the hosts have restored `position`. It reads the archives again, to see where they end, and
+ * whether a cluster that the plan expected to stop runs on elsewhere.
+ */
+export async function successionOf(
+  { ports, messages }: Pick<Setting, 'ports' | 'messages'>,
+  plan: RestorePlan,
+  position: number,
+): Promise<Succession> {
   const { source, targets, formerHosts } = plan;
-  const replaced = plan.replaced.map(async (cluster) => {
-    const known = source.known.find((each) => each.cluster === cluster);
-    const archive = known && (await findArchive(known.location, source.access));
-    return { cluster, lastOp: archive ? lastOpOf(archive) : 0 };
+  const { access, known, newest } = source;
+  const locations = known.flatMap(({ cluster, location }) => (plan.replaced.includes(cluster) ? location : []));
+  const archives = (await Promise.all(locations.map((each) => findArchive(each, access)))).flatMap(
+    (each) => each ?? [],
+  );
+  const active = archives.filter(({ pulse }) => pulse !== null);
+  if (active.length > 0) await ports.pause(silenceMs);
+  for (const each of active) if (each.location === newest.location) await checks.refuseWrittenArchive(each, access);
+  const replaced = ((await sparesAny(active, access, messages)) ? [] : plan.replaced).map((cluster) => {
+    const archive = archives.find((each) => each.cluster === cluster);
+    return { cluster, lastOp: archive === undefined ? 0 : lastOpOf(archive) };
   });
   return {
     by: String(targets[0]?.config['clusterId']),
     atMs: Date.now(),
     from: source.archive.cluster,
     position,
-    replaced: await Promise.all(replaced),
+    replaced,
     formerHosts: [...formerHosts],
   };
 }

@@ -258,16 +258,17 @@ class Restore {
     if (options.dryRun === true) return null;
     if (!(await options.confirm(questionOf(plan, isRehearsal)))) throw fail('Declined', 'Nothing was changed.');
     const hasOldData = plan.isRunning || targets.some(({ occupied }) => occupied.length > 0);
-    const restored = await this.replay(plan).catch(
-      adding(
-        hasOldData
-          ? 'The old data is untouched, and `kimberlite cluster up` starts its nodes again.'
-          : 'Correct that, and run the command again.',
-      ),
+    const advise = adding(
+      hasOldData
+        ? 'The old data is untouched, and `kimberlite cluster up` starts its nodes again.'
+        : 'Correct that, and run the command again.',
     );
+    const restored = await this.replay(plan).catch(advise);
     messages.info(`All hosts have restored position ${restored.position} (${restored.time})`);
     const marker = { request, restored, pending, isPlaced: false };
-    const succession = isRehearsal ? undefined : await successionOf(plan, restored.position);
+    const succession = isRehearsal
+      ? undefined
+      : await successionOf(this.setting, plan, restored.position).catch(advise);
     lock.assertHeld();
     if (isRehearsal) rehearsal.createHome(directory, home, { isRehearsal, ...marker });
     else writeMarker(directory, { succession, ...marker });
