@@ -78,10 +78,11 @@ test('a sign-in fails if a reset overtakes its check of the password', async () 
 test("get-session clears an ended session's cookie, which the token route leaves", async () => {
   const { end, other } = await start();
   await end.revoke();
-  const cookie = other.cookie();
-  expect([await other.token(), other.cookie()]).toEqual([null, cookie]);
+  const name = 'better-auth.session_token';
+  const cookie = other.jar.get(name);
+  expect([await other.token(), other.jar.get(name)]).toEqual([null, cookie]);
   await other.send('get-session');
-  expect(other.jar.get('better-auth.session_token')).toBe('better-auth.session_token=');
+  expect(other.jar.get(name)).toBe(`${name}=`);
 });
 
 const spendings = {
