@@ -67,6 +67,7 @@ export type {
 export { checkSecurityFiles } from './security/node-security.ts';
 export { andPublicAuthorities } from './security/public-authorities.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';
+export { watchEmbeddedHandlers } from './containment/application-sandbox.ts';
 export { catchApplicationErrors, containApplication } from './containment/contain-application.ts';
 export { applicationPlaces } from './containment/places.ts';
 export { aliasCandidates, candidatesOf, isFile, isPath, resolveImport } from './modules/resolve-import.ts';

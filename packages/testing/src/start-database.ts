@@ -13,6 +13,7 @@ import {
   type RunningNode,
   StartError,
   startNode,
+  watchEmbeddedHandlers,
 } from '@kimberlite/node';
 import { type AnyOptions, checkOptions, type TestDatabaseOptions, type TestMachineOptions } from './options.ts';
 import { printFailures } from './print-failures.ts';
@@ -92,6 +93,7 @@ async function startSingleNode(
   }
   const config = { ...checked.value.config, peer: { host: '127.0.0.1', port: 0 } };
   if (stored?.isFormatted === false) await formatNode(config);
+  if (functions !== undefined) await watchEmbeddedHandlers();
   return startNode({
     config,
     functions,

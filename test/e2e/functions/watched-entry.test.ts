@@ -14,7 +14,7 @@ test.concurrent.each([
   ],
   [
     'signals and logging work as usual, and so does the timeout if the watchdog sleeps, waits for the disk or has gone',
-    ['signal', 'logged', 'asleep', 'stalledDisk', 'unwatched'],
+    ['signal', 'logged', 'asleep', 'stalledDisk', 'unwatched', 'gates', 'output'],
   ],
 ])(
   '%s',

@@ -171,6 +171,26 @@ const scenarios = {
     await watchdog.worker.terminate();
     isTerminated(spin);
   },
+  gates() {
+    for (const call of [() => setTimeout(() => {}), () => process.nextTick(() => {}), () => console.log('overdue')]) {
+      let hasPassed = false;
+      isTerminated(() => {
+        spin(6);
+        call();
+        hasPassed = true;
+      });
+      assert.ok(!hasPassed, String(call));
+    }
+  },
+  async output() {
+    process.stdout._write = () => spin();
+    assert.notEqual(
+      run(() => console.log('cut short'), 50),
+      'done',
+    );
+    delete process.stdout._write;
+    await new Promise((resolve) => process.stdout.write('later\n', resolve));
+  },
 };
 
 // A node has sockets that keep it running.

@@ -16,6 +16,7 @@ export type * from './sandbox/ports.ts';
 export { runCaller } from './callers/run-caller.ts';
 export { encodeReturned, FunctionRunner, type FunctionRunnerOptions } from './runner/runner.ts';
 export type { StartedCalls } from './callers/started-calls.ts';
-export { vmSandbox } from './sandbox/vm-sandbox.ts';
+export { repairBuffers, withRepairs } from './sandbox/repairs.ts';
+export { type Enter, vmEntry, vmSandbox } from './sandbox/vm-sandbox.ts';
 export { WarmUp } from './warm-up.ts';
 export { withFunctions } from './with-functions.ts';

@@ -23,6 +23,8 @@ export const words = {
   isTiming: 8,
   /** The positive id of the timed handler invocation that is running, or one of {@link entryStates}. */
   entry: 9,
+  /** 1 from the watchdog's interrupt of an overdue handler until the main thread has handled it. */
+  isInterruptingEntry: 10,
 } as const;
 
 /**
@@ -38,10 +40,13 @@ export const kinds = { node: 0, call: 1, late: 2 } as const;
 export const steps = { none: 0, asked: 1, sending: 2 } as const;
 
 /**
- * The values of `words.entry` other than an id. When a handler is overdue, the watchdog sets `claimed`, sends the
- * termination, and then sets `sent`.
+ * The values of `words.entry` other than an id. The main thread sets `asked` when an overdue handler is at a safe point.
+ * The watchdog then sets `claimed`, sends the termination, and sets `sent`.
  */
-export const entryStates = { none: 0, claimed: -1, sent: -2 } as const;
+export const entryStates = { none: 0, asked: -1, claimed: -2, sent: -3 } as const;
+
+/** The global function that the watchdog calls to interrupt an overdue handler. It returns true. */
+export const overdueKey = 'kimberlite.overdue';
 
 /** The deadline of the running handler, by `process.hrtime`. The main thread writes it before `words.entry`. */
 export const entryDeadlineMs: Float64Array = new Float64Array(new SharedArrayBuffer(8));

@@ -1,4 +1,5 @@
 import { createHook } from 'node:async_hooks';
+import { repairBuffers } from '@kimberlite/functions/runtime';
 import { installAllocationTraps } from './allocation-traps.ts';
 import { currentTask, type Owner, type Resource, runAs, taskKey } from './application-code.ts';
 import { installExitTraps } from './exit-traps.ts';
@@ -7,6 +8,7 @@ import { endlessMsDefault, isTermination, LateCallbacks } from './late-callbacks
 import { adopt } from './late-resources.ts';
 import { describeThrown, isApplicationPlace, placesOf } from './places.ts';
 import { containProcessListeners } from './process-listeners.ts';
+import { installGates } from './safe-points.ts';
 import { watchdog } from './watchdog.ts';
 
 /** An error of the application's code outside any call. The node carries on after it. */
@@ -55,6 +57,7 @@ function wasThrownByApplication(stack: string | undefined): boolean {
 
 function catchErrors({ report, end }: ContainOptions): void {
   const terminated = (fault: LateFault, error: unknown): void => {
+    repairBuffers();
     report(fault, error);
     for (const resolve of waitingForTermination.splice(0)) resolve();
   };
@@ -95,6 +98,7 @@ export function containApplication(options: ContainOptions): void {
   catchErrors(options);
   installExitTraps();
   installAllocationTraps();
+  installGates();
   containProcessListeners(report, endlessMs);
   createHook({
     init: (_id, type, _trigger, resource: Resource) => {

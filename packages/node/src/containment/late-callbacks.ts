@@ -2,6 +2,8 @@ import { getHeapStatistics } from 'node:v8';
 import { activity, kinds, publishActivity, publishOwner, words } from './activity.ts';
 import { currentTask, isInsideCall, type Owner, runAs, type Task } from './application-code.ts';
 import type { LateBudget } from './late-budget.ts';
+import { clearRunningTimer } from './late-resources.ts';
+import { closeGates, openGates, SafePointSearch } from './safe-points.ts';
 import { threadCpuMs } from './thread-time.ts';
 import { sampleMs, type Watchdog } from './watchdog.ts';
 
@@ -28,14 +30,7 @@ const growthBytesMax = 256 * 1_048_576;
 const probation = { lastsMs: 60_000, limitMs: 30 } as const;
 /** The limit while a module or package loads. A package whose load was terminated stays broken until a restart. */
 export const loadingMsMax = 15_000;
-/** The most times that a termination is postponed because the interrupt landed in an `unsafeFrame`. */
-const retriesMax = 100;
 
-/**
- * Matches stack frames in which terminating is unsafe, because they are changing Node.js's lists of timers and hooks,
- * which the replica uses too.
- */
-const unsafeFrame = /^.*\n.*node:(timers|internal\/(timers|priority_queue|linkedlist))|emitInitNative|emitHook/;
 /** Frames that load a package or a part of Node, such as `fetch`. */
 const loadingFrame = /node:internal\/(bootstrap\/realm|modules\/)/;
 /** Innermost frames that block without using the CPU. */
@@ -56,7 +51,8 @@ export const isTermination = (error: unknown): boolean => terminations.has(error
 interface Usage {
   runningMs: number;
   loadingMs: number;
-  retries: number;
+  /** Set once the task is overdue. */
+  search: SafePointSearch | null;
   /** The thread's CPU time at the last interrupt. */
   cpuMs: number;
   /** The size of the process at which the task counts as filling the memory. */
@@ -70,7 +66,7 @@ interface Usage {
 const newUsage = (): Usage => ({
   runningMs: sampleMs,
   loadingMs: 0,
-  retries: 0,
+  search: null,
   cpuMs: threadCpuMs(),
   rssBytesMax: process.memoryUsage.rss() + Math.min(growthBytesMax, getHeapStatistics().total_available_size / 2),
 });
@@ -109,7 +105,9 @@ export class LateCallbacks {
   private readonly closeTurn = (): void => {
     this.isTurnOpen = false;
     activity[words.isUrgent] = 0;
-    if (this.usages.size > 0) this.usages.clear();
+    if (this.usages.size === 0) return;
+    this.usages.clear();
+    openGates();
   };
 
   /** The watchdog interrupts whatever code is running to call this. */
@@ -128,7 +126,12 @@ export class LateCallbacks {
     usage[account] += takeElapsedMs(usage, frames);
     if (usage[account] < limitMs) return;
     activity[words.isUrgent] = 1;
-    if (unsafeFrame.test(frames) && ++usage.retries <= retriesMax) return;
+    usage.search ??= new SafePointSearch();
+    if (!usage.search.isOver(this.watchdog.onInterrupt)) {
+      closeGates(() => currentTask() === task && !isInsideCall());
+      return;
+    }
+    openGates();
     this.usages.delete(task);
     const also = isFilling && !isLoading ? ', was filling the memory' : '';
     const error = new Error(`it ran for more than ${limitMs} ms without a pause${also} and was terminated`);
@@ -151,6 +154,7 @@ export class LateCallbacks {
     if (!this.watchdog.terminate()) return;
     terminations.add(error);
     task.terminations += 1;
+    clearRunningTimer();
     task.owner.terminatedAtMs = performance.now();
     // If a module was loading, reject its load from a later event-loop iteration, because the termination discards all
     // pending microtasks.

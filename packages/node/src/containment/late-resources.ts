@@ -53,6 +53,27 @@ function postpone(options: LateResourceOptions, task: Task, run: () => void, res
   });
 }
 
+/** The application's timer whose callback is running, or has been terminated. */
+let runningTimer: Scheduled | null = null;
+
+function runTimer(timer: Scheduled, callback: Callback | null | undefined, args: unknown[]): void {
+  runningTimer = timer;
+  try {
+    callback?.apply(timer, args);
+  } finally {
+    runningTimer = null;
+  }
+}
+
+/**
+ * Call it when terminating a callback. Node would count a terminated timer as pending for good, and with a wrong count
+ * later timers do not keep the process alive.
+ */
+export function clearRunningTimer(): void {
+  if (runningTimer !== null) clearTimeout(runningTimer as NodeJS.Timeout);
+  runningTimer = null;
+}
+
 function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions): void {
   const task: Task = { owner: parent.owner, isTimer: true, terminations: 0, lifetime: parent.lifetime };
   const { _onTimeout: callback } = timer;
@@ -66,7 +87,7 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
     const run = (): void => {
       isWaiting = false;
       if (isStopped() || task.lifetime?.isStopped) clearTimeout(timer as NodeJS.Timeout);
-      else if (timer._onTimeout) callback?.apply(timer, args);
+      else if (timer._onTimeout) runTimer(timer, callback, args);
     };
     if (isWaiting) return;
     if (options.budget.isOpen) return run();

@@ -1,8 +1,9 @@
 import type { EventEmitter } from 'node:events';
-import { runInNewContext } from 'node:vm';
 import { type Resource, runAs, type Task, taskKey } from './application-code.ts';
+import { type Callee, callersOf, ownCode } from './call-sites.ts';
 import type { Lifetime } from './lifetime.ts';
 import { isApplicationFile } from './places.ts';
+import { isGate } from './safe-points.ts';
 
 // Adds timers and Node's handles to the lifetime of the release that creates them.
 
@@ -26,26 +27,11 @@ const closers: ReadonlyMap<string, readonly [string, ...string[]]> = new Map([
   ['WORKER', ['stopThread']],
 ]);
 
-/**
- * The URL prefix of all of Kimberlite's packages. A stack trace names their files by URL, and an application's by path.
- */
-const ownCode = new URL('../../../', import.meta.url).href;
 /** The wrapper that `adoptTick` puts around a tick of the application, in which Node may open a server. */
 const tickFrame = /^tick\d*\.callback$/;
 const schedulingPlace = /^node:(timers|internal\/(timers|async_hooks))/;
-
-type Hook = (...args: never[]) => void;
-
-/** Runs in a context of its own, where neither source maps nor the application's settings of `Error` change a stack. */
-const stackReader = `
-Error.stackTraceLimit = 10;
-Error.prepareStackTrace = (_error, frames) => frames;
-(hook) => {
-  const holder = {};
-  Error.captureStackTrace(holder, hook);
-  return holder.stack;
-}`;
-let callersOf: ((hook: Hook) => NodeJS.CallSite[]) | undefined;
+/** Enough frames to reach a resource's creator from the async hook, through Node's code and a gate. */
+const framesMax = 11;
 
 /**
  * Whether Kimberlite or Node is creating the resource for itself. Both do so while they serve the application's code: a
@@ -54,15 +40,14 @@ let callersOf: ((hook: Hook) => NodeJS.CallSite[]) | undefined;
  * next load reuses that package.
  * @param hook The function that the async hook has called. The resource's creator is found among its callers.
  */
-export function isShared(type: string, hook: Hook, { isOfFiles }: Lifetime): boolean {
+export function isShared(type: string, hook: Callee, { isOfFiles }: Lifetime): boolean {
   const isHandle = closers.has(type);
   if (!isHandle && type !== 'Timeout' && type !== 'Immediate') return false;
   try {
-    callersOf ??= runInNewContext(stackReader) as NonNullable<typeof callersOf>;
     // The first frame is the async hook.
-    const places = callersOf(hook)
+    const places = callersOf(hook, framesMax)
       .slice(1)
-      .filter((frame) => !tickFrame.test(frame.getFunctionName() ?? ''))
+      .filter((frame) => !isGate(frame) && !tickFrame.test(frame.getFunctionName() ?? ''))
       .flatMap((frame) => frame.getFileName() || []);
     const creator = places.find((place) => !(isHandle ? /^node:/ : schedulingPlace).test(place));
     if (isOfFiles) return creator === undefined || !isApplicationFile(creator);

@@ -1,4 +1,5 @@
 /// <reference lib="es2024.sharedmemory" />
+import type { Session } from 'node:inspector';
 import type { entryStates, kinds, steps, words } from './activity.ts';
 import type { CrashNotice, NoticeLinks, NoticeTarget, RelayedNotice } from './notice-thread.ts';
 
@@ -10,6 +11,7 @@ export interface WatchdogData {
   readonly steps: typeof steps;
   readonly entryStates: typeof entryStates;
   readonly entryDeadlineMs: Float64Array;
+  readonly overdueKey: string;
   readonly sampleMs: number;
   /**
    * A function that grows the process by more than this in one run is recorded as the likely cause of any crash that
@@ -40,10 +42,13 @@ export type WatchdogOrder =
   | { readonly survived: number };
 
 /**
- * What the watchdog sends to the main thread: that a connection has closed, or that a run which it had recorded as a
- * crash risk has ended. `ended` is that run's `words.serial`.
+ * What the watchdog sends to the main thread: that it has started, that a connection has closed, or that a run which it
+ * had recorded as a crash risk has ended. `ended` is that run's `words.serial`.
  */
-export type WatchdogReport = { readonly peer: number; readonly wasOpen: boolean } | { readonly ended: number };
+export type WatchdogReport =
+  | { readonly isTiming: true }
+  | { readonly peer: number; readonly wasOpen: boolean }
+  | { readonly ended: number };
 
 /**
  * The watchdog's thread. It runs from its source text, which works in every bundle, so it may use nothing else of this
@@ -54,6 +59,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
   const { activity, words, kinds, steps, entryStates, entryDeadlineMs, sampleMs, growthBytesMax, expression } =
     workerData as WatchdogData;
+  const { overdueKey } = workerData as WatchdogData;
   /**
    * A run that exceeds its time limit by this much must be stuck in a V8 built-in, because JavaScript code would have
    * been terminated by then.
@@ -68,6 +74,8 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   const idleSamplesMax = 100;
   /** An interrupt is repeated after this many samples, because one that finds the stack full is lost. */
   const unansweredMax = 5;
+  /** How long an overdue handler runs between two interrupts. */
+  const overdueRetryMs = 0.2;
 
   const links = createLinks((peer, wasOpen) => parentPort?.postMessage({ peer, wasOpen }));
   let markers: CrashMarkers | null = null;
@@ -80,7 +88,10 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   let wasLate = false;
   let unanswered = 0;
   let terminatedSerial: number | null = null;
+  /** The overdue handler, and the session through which it is interrupted. */
+  let overdue: { readonly id: number; readonly session: Session } | null = null;
   const read = (word: number): number => Atomics.load(activity, word);
+  const clockMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
   function judgeDanger(): void {
     const grownBytes = process.memoryUsage.rss() - run.rssBytes;
@@ -163,13 +174,16 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     run = { serial, samples: 0, cpu: process.cpuUsage(), rssBytes: isRunning ? process.memoryUsage.rss() : Infinity };
   }
 
-  /**
-   * Sends one inspector command to the main thread. It disconnects afterwards, because Node would wait for an open
-   * session at its exit.
-   */
-  function send(method: string, params?: object): void {
+  /** Disconnect the session soon, because Node would wait for an open one at its exit. */
+  function connect(): Session {
     const session = new (process.getBuiltinModule('node:inspector').Session)();
     session.connectToMainThread();
+    return session;
+  }
+
+  /** Sends one inspector command to the main thread. */
+  function send(method: string, params?: object): void {
+    const session = connect();
     session.post(method, params);
     session.disconnect();
   }
@@ -193,23 +207,41 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     }
   }
 
-  /**
-   * Terminates the running handler if it is overdue, and otherwise returns the time that it has left. See
-   * watched-entry.ts.
-   */
-  function enforceDeadline(): number {
-    const id = read(words.entry);
-    if (id <= entryStates.none) return Infinity;
-    // The deadline may already belong to a later entry. That is harmless, because the exchange below then fails.
-    const leftMs = (entryDeadlineMs[0] ?? 0) - Number(process.hrtime.bigint()) / 1e6;
-    if (leftMs > 0) return leftMs;
-    if (Atomics.compareExchange(activity, words.entry, id, entryStates.claimed) !== id) return Infinity;
+  /** Terminates the running handler, unless `words.entry` has changed from `seen`. */
+  function terminateEntry(seen: number): void {
+    if (Atomics.compareExchange(activity, words.entry, seen, entryStates.claimed) !== seen) return;
     try {
       send('Runtime.terminateExecution');
     } finally {
       Atomics.compareExchange(activity, words.entry, entryStates.claimed, entryStates.sent);
     }
-    return Infinity;
+  }
+
+  /** Interrupts an overdue handler, so that the main thread can ask for its termination if it is at a safe point. */
+  function interruptEntry(id: number): void {
+    if (Atomics.exchange(activity, words.isInterruptingEntry, 1) === 1) return;
+    overdue ??= { id, session: connect() };
+    overdue.session.post('Runtime.evaluate', { expression: `this['${overdueKey}']()`, silent: true }, (_, reply) => {
+      // The interrupt fails if the handler has filled the stack. Terminate it wherever it is.
+      if (reply?.result.value !== true) terminateEntry(id);
+    });
+  }
+
+  /** Interrupts the running handler if it is overdue, and returns the time until the next check. See watched-entry.ts. */
+  function enforceDeadline(): number {
+    const id = read(words.entry);
+    if (id === entryStates.asked) terminateEntry(id);
+    if (overdue !== null && overdue.id !== id) {
+      overdue.session.disconnect();
+      overdue = null;
+      Atomics.store(activity, words.isInterruptingEntry, 0);
+    }
+    if (id <= entryStates.none) return Infinity;
+    // The deadline may already belong to a later entry. That is harmless, because the main thread checks it again.
+    const leftMs = (entryDeadlineMs[0] ?? 0) - clockMs();
+    if (leftMs > 0) return leftMs;
+    interruptEntry(id);
+    return overdueRetryMs;
   }
 
   /**
@@ -217,10 +249,9 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
    * `judgeDanger` measures time by counting these pauses.
    */
   function pause(ms: number): void {
-    const firstMs = Math.min(ms, enforceDeadline());
-    terminateIfAsked(firstMs);
-    enforceDeadline();
-    if (firstMs < ms) terminateIfAsked(ms - firstMs);
+    const untilMs = clockMs() + ms;
+    do terminateIfAsked(Math.min(untilMs - clockMs(), enforceDeadline()));
+    while (clockMs() < untilMs);
   }
 
   function sample(): void {
@@ -241,7 +272,7 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
     } else if (unpublished !== null) {
       // Use a timer instead of a blocking pause, because writing the crash marker needs this thread's event loop.
       pause(0);
-      return void setTimeout(sample, isUrgent ? 1 : sampleMs);
+      return void setTimeout(sample, isUrgent || overdue !== null ? 1 : sampleMs);
     } else pause(isUrgent ? 1 : sampleMs);
     setImmediate(sample);
   }
@@ -256,5 +287,6 @@ export function watchdogThread(createLinks: (closed: (peer: number, wasOpen: boo
   });
   process.on('exit', () => Atomics.store(activity, words.isTiming, 0));
   Atomics.store(activity, words.isTiming, 1);
+  parentPort?.postMessage({ isTiming: true });
   sample();
 }

@@ -1,9 +1,10 @@
 import { getHeapStatistics } from 'node:v8';
-import { Worker } from 'node:worker_threads';
+import { runInThisContext } from 'node:vm';
+import { isMainThread, Worker } from 'node:worker_threads';
 import { oldSpaceLimitBytes } from '../platform/heap-limit.ts';
 import { collectAtOnce } from '../platform/process-heap.ts';
 import { hasName } from '../security/certificates.ts';
-import { activity, entryDeadlineMs, entryStates, kinds, steps, words } from './activity.ts';
+import { activity, entryDeadlineMs, entryStates, kinds, overdueKey, steps, words } from './activity.ts';
 import { noticeLinks, type NoticeTarget, type RelayedNotice } from './notice-thread.ts';
 import { type CrashMarkers, type WatchdogData, type WatchdogReport, watchdogThread } from './watchdog-thread.ts';
 
@@ -36,7 +37,8 @@ export class Watchdog {
    * stack.
    */
   interrupted: () => void = () => {};
-  private worker: Worker | undefined;
+  private thread: Worker | undefined;
+  private guestStart: Promise<void> | undefined;
   private isWatching = false;
   private startsWatching: () => void = () => {};
   private readonly linkClosed = new Map<number, (wasOpen: boolean) => void>();
@@ -46,26 +48,55 @@ export class Watchdog {
    * @param failed Receives the error if the thread cannot run, as under Node's permission model.
    */
   start(failed: (error: unknown) => void): void {
-    if (this.worker !== undefined) return;
+    this.guestStart = undefined;
+    if (this.thread !== undefined) return;
     Object.defineProperty(globalThis, Symbol.for(interruptKey), { value: this.onInterrupt });
     const expression = `globalThis[Symbol.for('${interruptKey}')]()`;
     const growthBytesMax = Math.min(dangerousGrowth.bytes, dangerousGrowth.heapShare * oldSpaceLimitBytes());
     const source = `(${watchdogThread})((closed) => (${noticeLinks})(${hasName}, closed))`;
-    const shared = { activity, words, kinds, steps, entryStates, entryDeadlineMs };
+    const shared = { activity, words, kinds, steps, entryStates, entryDeadlineMs, overdueKey };
     const workerData: WatchdogData = { ...shared, sampleMs, growthBytesMax, expression };
     try {
       // Without the process's options and environment, the thread runs no preloaded module.
-      this.worker = new Worker(source, { eval: true, workerData, execArgv: [], env: {} });
-      this.worker.on('message', (report: WatchdogReport) => this.onReport(report));
+      this.thread = new Worker(source, { eval: true, workerData, execArgv: [], env: {} });
+      this.thread.on('message', (report: WatchdogReport) => this.onReport(report));
       // Clear the flag from here, because a thread that runs out of memory cannot do so itself.
-      this.worker.on('exit', () => Atomics.store(activity, words.isTiming, 0));
-      this.worker.on('error', failed).unref();
+      this.thread.on('exit', () => Atomics.store(activity, words.isTiming, 0));
+      this.thread.on('error', failed).unref();
     } catch (error) {
       failed(error);
     }
   }
 
+  /** Whether the thread runs in a process that belongs to another program, such as a test. */
+  get isGuest(): boolean {
+    return this.guestStart !== undefined;
+  }
+
+  /** The thread, if it also serves a node's crash markers and peers. */
+  private get worker(): Worker | undefined {
+    return this.isGuest ? undefined : this.thread;
+  }
+
+  /**
+   * Starts the thread in a process that belongs to another program, only to time handlers. Resolves once it does so, or
+   * has failed. The inspector reaches only the main context of the main thread, and serves one copy of this module, so
+   * anywhere else this does nothing.
+   */
+  async startAsGuest(): Promise<void> {
+    const isReachable = isMainThread && runInThisContext('globalThis') === globalThis;
+    if (!isReachable || Symbol.for(interruptKey) in globalThis) return this.guestStart;
+    this.start(() => {});
+    const { thread } = this;
+    if (thread === undefined) return;
+    thread.ref();
+    const started = new Promise((resolve) => thread.once('message', resolve).once('exit', resolve));
+    this.guestStart = started.then(() => void thread.unref());
+    return this.guestStart;
+  }
+
   private onReport(report: WatchdogReport): void {
+    if ('isTiming' in report) return;
     if ('peer' in report) return this.linkClosed.get(report.peer)?.(report.wasOpen);
     if (getHeapStatistics().used_heap_size > doubtfulHeapShare * oldSpaceLimitBytes()) collectAtOnce();
     this.worker?.postMessage({ survived: report.ended });

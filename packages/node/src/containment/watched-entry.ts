@@ -1,18 +1,20 @@
 import type { Session } from 'node:inspector';
 import { performance } from 'node:perf_hooks';
 import { tapOutput } from '../logging/handler-output.ts';
-import { activity, entryDeadlineMs, entryStates, words } from './activity.ts';
+import { activity, entryDeadlineMs, entryStates, overdueKey, words } from './activity.ts';
 import { runAs } from './application-code.ts';
+import { closeGates, openGates, SafePointSearch } from './safe-points.ts';
+import { watchdog } from './watchdog.ts';
 
 // The timeout of `vm` starts and joins a thread for each entry into the application's code. Here the watchdog keeps the
-// time instead, and terminates an overdue entry through the inspector. Two rules keep that termination from the node's
-// own code:
+// time instead, and interrupts an overdue entry through the inspector until it can be terminated at a safe point. Two
+// rules keep that termination from the node's own code:
 //
 // - The entry runs inside `Runtime.evaluate` of a session on this thread. V8 unwinds the stack as far as that call, and
 //   cancels the termination there (see `V8InspectorImpl::EvaluateScope`).
 // - The entry and the watchdog compete for one shared word. If the entry releases it first, the watchdog sends nothing.
-//   If the watchdog claims it first, the entry stays inside the evaluation until the termination arrives, even if its
-//   work has ended.
+//   If a termination is asked for first, the entry stays inside the evaluation until it arrives, even if its work has
+//   ended.
 
 const entryKey = 'kimberlite.entry';
 const evaluation = { expression: `this['${entryKey}']()`, allowUnsafeEvalBlockedByCSP: false };
@@ -37,6 +39,8 @@ interface Entry {
   readonly timeoutMs: number;
   state: 'new' | 'running' | 'returned' | 'threw';
   error: unknown;
+  /** Set once the entry is overdue. */
+  search: SafePointSearch | null;
 }
 
 const inspector = process.features.inspector ? process.getBuiltinModule('node:inspector') : null;
@@ -50,13 +54,18 @@ let hasPrinted = false;
  */
 let hasLostTermination = false;
 
+/** Whether the watchdog is about to send a termination. */
+function isUnsent(): boolean {
+  const state = load(activity, words.entry);
+  return (state === entryStates.asked || state === entryStates.claimed) && load(activity, words.isTiming) === 1;
+}
+
 /**
  * Blocks until the watchdog's termination unwinds the stack. It returns only if the watchdog could not send the
  * termination, or if a `vm` timeout inside the handler has cancelled it.
  */
 function awaitTermination(): void {
-  while (load(activity, words.entry) === entryStates.claimed)
-    wait(activity, words.entry, entryStates.claimed, arrival.eachMs);
+  while (isUnsent()) wait(activity, words.entry, entryStates.claimed, arrival.eachMs);
   for (let i = 0; i < arrival.waits; i++) wait(activity, words.entry, entryStates.sent, arrival.eachMs);
   hasLostTermination = true;
 }
@@ -78,6 +87,26 @@ function runCurrent(): void {
   if (compareExchange(activity, words.entry, id, entryStates.none) !== id) awaitTermination();
 }
 
+function terminateAtSafePoint(entry: Entry, id: number): void {
+  const dueMs = (entryDeadlineMs[0] ?? 0) - clockOffsetMs;
+  if (nowMs() < dueMs) return;
+  entry.search ??= new SafePointSearch(dueMs);
+  closeGates(() => true);
+  if (!entry.search.isOver(interruptOverdue)) return;
+  compareExchange(activity, words.entry, id, entryStates.asked);
+  // Return only once the termination has been sent, or the handler would move on from the safe point. Spin, because the
+  // handler may be inside `Atomics.wait`, which cannot be nested.
+  while (isUnsent());
+}
+
+/** The watchdog interrupts whatever code is running to call this. The entry that it meant may have ended since. */
+function interruptOverdue(): true {
+  const id = load(activity, words.entry);
+  if (current !== null && id > entryStates.none) terminateAtSafePoint(current, id);
+  store(activity, words.isInterruptingEntry, 0);
+  return true;
+}
+
 /**
  * Frees the console messages that the inspector has stored. While a session is connected, V8 keeps the arguments of the
  * last thousand calls of `console`, however large they are.
@@ -94,7 +123,8 @@ function connect({ Session }: NonNullable<typeof inspector>): Session | null {
     const connected = new Session();
     connected.connect();
     Object.defineProperty(globalThis, entryKey, { value: runCurrent });
-    tapOutput(discardPrinted);
+    Object.defineProperty(globalThis, overdueKey, { value: interruptOverdue });
+    if (!watchdog.isGuest) tapOutput(discardPrinted);
     return connected;
   } catch {
     return null;
@@ -106,7 +136,7 @@ function connect({ Session }: NonNullable<typeof inspector>): Session | null {
  * debugger's own evaluations, and it would be notified of every entry.
  */
 function usableSession(): Session | null {
-  if (inspector === null || current !== null || load(activity, words.isTiming) === 0) return null;
+  if (inspector === null || load(activity, words.isTiming) === 0) return null;
   if (hasLostTermination || inspector.url() !== undefined) return null;
   if (session === undefined) session = connect(inspector);
   return session;
@@ -120,13 +150,14 @@ function usableSession(): Session | null {
 export function enterWatched(work: () => void, timeoutMs: number): 'done' | 'terminated' | 'unavailable' {
   const usable = usableSession();
   if (usable === null) return 'unavailable';
-  const entry: Entry = { work, timeoutMs, state: 'new', error: undefined };
+  const entry: Entry = { work, timeoutMs, state: 'new', error: undefined, search: null };
   current = entry;
   try {
     usable.post('Runtime.evaluate', evaluation);
   } finally {
     current = null;
     store(activity, words.entry, entryStates.none);
+    if (entry.search !== null || entry.state === 'running') openGates();
   }
   if (hasPrinted) discardPrinted();
   if (hasLostTermination) runAs(null, () => setImmediate(() => (hasLostTermination = false)));

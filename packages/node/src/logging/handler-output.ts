@@ -59,9 +59,11 @@ export class HandlerOutput {
 
   add({ stream, function: name, tenantId, text }: Omit<OutputEntry, 'timeMs'>): void {
     const entry = { timeMs: Date.now(), stream, function: name, tenantId, text: shortened(text) };
+    // A handler may be terminated at any call, so each cost is known before the fields change.
+    const cost = costOfText(entry.text);
     this.entries.set(this.next, entry);
     this.next += 1;
-    this.cost += costOfText(entry.text);
+    this.cost += cost;
     while (this.cost > outputLengthMax.kept) {
       this.cost -= costOfText(this.entries.get(this.first)?.text ?? '');
       this.entries.delete(this.first++);

@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { createContext, Script } from 'node:vm';
 import type { Sandbox } from './ports.ts';
+import { withRepairs } from './repairs.ts';
 
 /** Below this share of the timeout in CPU time, the process was paused, starved or blocked rather than computing. */
 const computingShareMin = 0.5;
@@ -11,14 +12,14 @@ const computingShareMin = 0.5;
  */
 const cpuUsage: typeof process.cpuUsage = (Reflect.get(process, 'threadCpuUsage') ?? process.cpuUsage).bind(process);
 
-/** A way to run work under a timeout. If it is `unavailable`, the work has not begun. */
-type Enter = (work: () => void, timeoutMs: number) => 'done' | 'terminated' | 'unavailable';
+/** A way to run work under a timeout. */
+export type Enter = (work: () => void, timeoutMs: number) => 'done' | 'terminated';
 
 /** Runs work through Node's `vm`, only to get its timeout. Node starts a thread for that on every entry. */
-function vmEntry(): Enter {
+export function vmEntry(): Enter {
   const context = createContext({ work: null });
   const script = new Script('work()');
-  return (work, timeoutMs) => {
+  const enter: Enter = (work, timeoutMs) => {
     context['work'] = work;
     try {
       script.runInContext(context, { timeout: timeoutMs, displayErrors: false });
@@ -30,14 +31,11 @@ function vmEntry(): Enter {
       context['work'] = null;
     }
   };
+  return (work, timeoutMs) => withRepairs(() => enter(work, timeoutMs));
 }
 
-/**
- * Creates a sandbox that enforces only a timeout: the work runs in this process's own context, with all its rights. It
- * uses `preferred` whenever that is available, and otherwise Node's `vm`.
- */
-export function vmSandbox(preferred?: Enter): Sandbox {
-  const enterVm = vmEntry();
+/** Creates a sandbox that enforces only a timeout: the work runs in this process's own context, with all its rights. */
+export function vmSandbox(enter: Enter = vmEntry()): Sandbox {
   let before = cpuUsage();
   const cpuMs = (): number => {
     const { user, system } = cpuUsage(before);
@@ -49,9 +47,7 @@ export function vmSandbox(preferred?: Enter): Sandbox {
     cpuMs,
     run: (work, timeoutMs) => {
       before = cpuUsage();
-      let end = preferred?.(work, timeoutMs) ?? 'unavailable';
-      if (end === 'unavailable') end = enterVm(work, timeoutMs);
-      if (end === 'done') return end;
+      if (enter(work, timeoutMs) === 'done') return 'done';
       return cpuMs() < computingShareMin * timeoutMs ? 'stalled' : 'timed-out';
     },
   };
