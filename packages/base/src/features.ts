@@ -245,6 +245,8 @@ export const features = {
   'declined-timers': 7,
   /** Actions with derived run ids are queued in the order of their starts. */
   'ordered-starts': 7,
+  /** A custom state machine is refused every clock and source of randomness of Node, not only the common ones. */
+  'whole-purity-guard': 7,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -1,6 +1,6 @@
 import { encodeValue } from '@kimberlite/client/internal';
 import { encodeQueryCall } from '@kimberlite/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { defineFunctions, defineTable, mutation, query, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
 
@@ -26,6 +26,10 @@ describe('a query function with costly queries', () => {
     }),
     clock: counted(({ tx }) => {
       const limit = Date.now() + new Date().getTime() + Math.floor(Math.random() * 1e9);
+      return count(tx, { kind: { lt: limit, gt: 0 } });
+    }),
+    temporal: counted(({ tx }) => {
+      const limit = Reflect.get(globalThis, 'Temporal').Now.instant().epochMilliseconds;
       return count(tx, { kind: { lt: limit, gt: 0 } });
     }),
     values: counted(({ tx }) => [count(tx, { kind: { lt: 2n } }), new Date().constructor === Date]),
@@ -66,6 +70,19 @@ describe('a query function with costly queries', () => {
     expect(runs).toBeLessThanOrEqual(runsMax);
     expect(primary.runs).toMatchObject([{ name, outcome: 'ok' }]);
     expect([Date, Date.now, Math.random]).toEqual(globals);
+  });
+
+  test('repeats the time of Temporal.Now too', () => {
+    // This stands in for `Temporal`, which not every supported Node has. Its clock differs on each reading.
+    const fromEpochMilliseconds = (epochMilliseconds: number) => ({ epochMilliseconds });
+    const instant = () => fromEpochMilliseconds(100 + runs);
+    const Now = { instant };
+    vi.stubGlobal('Temporal', { Now, Instant: { fromEpochMilliseconds } });
+    onTestFinished(() => void vi.unstubAllGlobals());
+    runs = 0;
+    expect(primary.ask('temporal')).toBe(108_000);
+    expect(runs).toBeLessThanOrEqual(3);
+    expect(Now.instant).toBe(instant);
   });
 
   test('frees its memory when it is reset, and starts again', () => {

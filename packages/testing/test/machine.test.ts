@@ -16,6 +16,8 @@ const impure = {
   performance: () => performance.now(),
   uuid: () => randomUUID(),
   webUuid: () => globalThis.crypto.randomUUID(),
+  key: () => crypto.generateKeySync('aes', { length: 128 }),
+  formatted: () => new Intl.DateTimeFormat('en').format(),
   timeout: () => setTimeout(() => {}),
 };
 

@@ -14,12 +14,16 @@ const draws = [
   'getRandomValues(new Uint8Array(1))',
   'crypto.getRandomValues(new Uint8Array(1))',
   'crypto.randomUUID()',
+  'nodeCrypto.pseudoRandomBytes(1)',
+  'nodeCrypto.createECDH("prime256v1").generateKeys()',
+  'nodeCrypto.sign("sha256", Buffer.alloc(1), privateKey)',
 ];
 
 // All runs give the same result, so only a node that sees the draw runs the handler for each viewer.
-const source = `import { getRandomValues, randomBytes, randomFillSync, randomInt, randomUUID } from 'node:crypto';
+const source = `import nodeCrypto, { getRandomValues, randomBytes, randomFillSync, randomInt, randomUUID } from 'node:crypto';
 import { defineFunctions, query, z } from 'kimberlite/functions';
 const savedRandom = Math.random;
+const { privateKey } = nodeCrypto.generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
 const draws = { ${draws.map((draw) => `'${draw}': () => ${draw}`)} };
 const runs = {};
 export default defineFunctions({

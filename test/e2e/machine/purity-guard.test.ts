@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 // The guard replaces globals, so it runs in a process of its own, from the build.
@@ -21,4 +22,21 @@ test.each([
   });
   expect(output).toContain(verdict);
   expect(output).toContain(`alive ${code.includes('async')}`);
+});
+
+const program = fileURLToPath(new URL('guarded-process.mjs', import.meta.url));
+/** A Node that does not have `Temporal` yet may offer it behind this flag. */
+const temporalFlags = 'Temporal' in globalThis ? [] : ['--harmony-temporal'];
+
+test.each(['lasting', 'temporary'])('the %s guard allows or refuses each global and each export of crypto', (kind) => {
+  const output = execFileSync(process.execPath, ['--no-warnings', ...temporalFlags, program, kind], {
+    encoding: 'utf8',
+  });
+  expect(JSON.parse(output)).toEqual({
+    unclassified: [],
+    accepted: [],
+    acceptedInOldOps: [],
+    refusedInOldOps: [],
+    changed: [],
+  });
 });

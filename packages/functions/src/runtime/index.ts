@@ -10,7 +10,7 @@ export { nextCronTime } from './cron/cron.ts';
 export { isCrons, scheduleCrons } from './cron/declared-crons.ts';
 export { withSchemaExports } from './tables/exported-schema.ts';
 export * from './sandbox/limits.ts';
-export { noteRandomDraw } from './live/live-observed.ts';
+export { isRunShareable, noteRandomDraw } from './live/live-observed.ts';
 export { parseInput } from './input/parse-input.ts';
 export type * from './sandbox/ports.ts';
 export { runCaller } from './callers/run-caller.ts';

@@ -134,7 +134,7 @@ class Run {
     const { installed, position } = this;
     const context = { timestamp: this.when.timestamp, position, caller };
     try {
-      const run = this.program.guard(() => runCommand(installed, name, input, context));
+      const run = this.program.guard(() => runCommand(installed, name, input, context), this.when.version ?? 1);
       if (this.timers.size > timersSizeMax && run.type === 'applied' && run.effects.some(isSetTimer)) {
         throw new RangeError(`the pending timers exceed the limit of ${timersSizeMax} bytes; cancel some first`);
       }

@@ -9,8 +9,11 @@ import type { History } from './history.ts';
 export interface Program {
   /** The newest version. */
   readonly machine: AnyMachine;
-  /** Runs the application's code, and makes it throw if it reads a clock or uses randomness. */
-  readonly guard: <T>(run: () => T) => T;
+  /**
+   * Runs the application's code, and makes it throw if it reads a clock or uses randomness. The protocol `version`
+   * decides what is refused, and is the newest by default.
+   */
+  readonly guard: <T>(run: () => T, version?: number) => T;
   /** Runs a query, or throws to refuse it. Queries run on one replica, so they need not be deterministic. */
   readonly guardQuery?: <T>(name: string, run: () => T) => T;
   /** Whether a query must wait for now. */

@@ -94,8 +94,9 @@ function heldFrom({ guard }: Program, machine: AnyMachine, bytes: Uint8Array): H
   if (machine.codec === undefined) return decodeHeld(machine, bytes);
   let problem = 'it encodes the decoded state differently';
   try {
-    const held = guard(() => decodeHeld(machine, bytes));
-    if (!guard(() => wasMutated(machine, held))) return held;
+    // Refuse only what the first protocol version does, because any version may have written the checkpoint.
+    const held = guard(() => decodeHeld(machine, bytes), 1);
+    if (!guard(() => wasMutated(machine, held), 1)) return held;
   } catch (error) {
     problem = describeThrown(error, 'message');
   }

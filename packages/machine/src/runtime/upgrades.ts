@@ -31,10 +31,17 @@ export interface Rollout {
 }
 
 /** The first state of `next`. The migration gets a copy of the old state, which it may change. */
-function firstState({ guard }: Program, next: AnyMachine, before: Installed | null): Result<HeldState, string> {
+function firstState(
+  { guard }: Program,
+  next: AnyMachine,
+  before: Installed | null,
+  version?: number,
+): Result<HeldState, string> {
   const make = (): unknown => (before === null ? next.initial() : next.upgrade?.migrate(copyOf(before)));
   try {
-    return ok(guard(() => holdState(next, requireSynchronous(make(), before === null ? 'initial' : 'migrate'))));
+    return ok(
+      guard(() => holdState(next, requireSynchronous(make(), before === null ? 'initial' : 'migrate')), version),
+    );
   } catch (error) {
     return err(describeThrown(error, 'stack'));
   }
@@ -75,7 +82,7 @@ export function applySetMachine(
       `version ${version} of machine "${name}" followed version ${from}; correct upgrade.from`,
     );
   }
-  const held = firstState(program, machine, installed);
+  const held = firstState(program, machine, installed, request.version);
   if (held.ok) {
     // A checkpoint here lets the log of the old version be trimmed sooner.
     const checkpoint = from > 0 && { checkpoint: true as const };

@@ -1,8 +1,9 @@
-import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
+import { isInForce, protocolVersion } from '@kimberlite/base';
 import { Owner, runAs } from '../containment/application-code.ts';
 import { isContained } from '../containment/contain-application.ts';
 import { type Replace, trapExits } from '../containment/exit-traps.ts';
+import { type Define, define, type Impurity, impureSources, watchSource } from '../containment/impure-sources.ts';
 
 // The purity guard makes clocks, randomness and timers throw inside a custom state machine. It is active in every
 // process, not only in `kimberlite dev`, because a command that one process rejects and another accepts would make
@@ -12,6 +13,8 @@ import { type Replace, trapExits } from '../containment/exit-traps.ts';
 const { task } = new Owner('the machine');
 
 let isGuarding = false;
+/** Whether the current guard refuses every impure source, and not only the `commonSources`. */
+let isWhole = false;
 let isInstalled = false;
 /**
  * The first violation under the current guard. It is rethrown at the end, because the machine may catch it, or an async
@@ -19,9 +22,33 @@ let isInstalled = false;
  */
 let violation: Error | null = null;
 
-const useTimestamp = 'use the timestamp that apply receives';
-const useInput = 'send the value in the command, or derive it from the position';
-const useEffect = 'return an effect instead';
+const fixes: Readonly<Record<Impurity, string>> = {
+  clock: 'use the timestamp that apply receives',
+  random: 'send the value in the command, or derive it from the position',
+  usage: 'read it in a query instead',
+  effect: 'return an effect instead',
+};
+
+/**
+ * The sources that every protocol version refuses. An op from before `whole-purity-guard` may have used any other, for
+ * example to log it, and must have the same outcome when it is replayed.
+ */
+const commonSources: ReadonlySet<string> = new Set([
+  'Date.now()',
+  'performance.now()',
+  'process.hrtime()',
+  'process.hrtime.bigint()',
+  'process.uptime()',
+  'Math.random()',
+  'crypto.getRandomValues()',
+  'crypto.randomBytes()',
+  'crypto.randomFillSync()',
+  'crypto.randomInt()',
+  'crypto.randomUUID()',
+  'setTimeout()',
+  'setInterval()',
+  'fetch()',
+]);
 
 function check(what: string, fix: string): void {
   if (!isGuarding) return;
@@ -29,30 +56,14 @@ function check(what: string, fix: string): void {
   throw violation;
 }
 
-/** Makes each of these functions of `owner` throw while the guard is active. */
-function trap(replace: Replace, owner: object, prefix: string, names: readonly string[], fix: string): void {
-  for (const name of names) {
-    const original: unknown = Reflect.get(owner, name);
-    if (typeof original !== 'function') continue;
-    const what = `${prefix}${name}()`;
-    const trapped = new Proxy(original, {
-      apply: (target, self, args) => {
-        check(what, fix);
-        return Reflect.apply(target, self, args);
-      },
-    });
-    replace(owner, name, trapped);
-  }
-}
-
 function trapDateConstructor(replace: Replace): void {
   const trapped = new Proxy(Date, {
     apply: (target) => {
-      check('Date()', useTimestamp);
+      check('Date()', fixes.clock);
       return target();
     },
     construct: (target, args, newTarget) => {
-      if (args.length === 0) check('new Date()', useTimestamp);
+      if (args.length === 0) check('new Date()', fixes.clock);
       return Reflect.construct(target, args, newTarget);
     },
   });
@@ -61,16 +72,40 @@ function trapDateConstructor(replace: Replace): void {
   replace(globalThis, 'Date', trapped);
 }
 
-function setTraps(replace: Replace): void {
-  trap(replace, Date, 'Date.', ['now'], useTimestamp);
+/** The files whose `lastModified` is the time of their creation. */
+const undatedFiles = new WeakSet<object>();
+
+/** A `File` without a date reads the clock. That matters only if the machine then reads the date. */
+function trapFileDates(replace: Replace, redefine: Define): void {
+  const { prototype } = File;
+  const { get } = Object.getOwnPropertyDescriptor(prototype, 'lastModified') ?? {};
+  if (get === undefined) return;
+  const trapped = new Proxy(File, {
+    construct: (target, args, newTarget) => {
+      const file = Reflect.construct(target, args, newTarget);
+      if (args[2]?.lastModified === undefined) undatedFiles.add(file);
+      return file;
+    },
+  });
+  replace(prototype, 'constructor', trapped);
+  replace(globalThis, 'File', trapped);
+  redefine(prototype, 'lastModified', {
+    get(this: object) {
+      if (isWhole && undatedFiles.has(this)) check('lastModified of a File without a date', fixes.clock);
+      return get.call(this);
+    },
+  });
+}
+
+function setTraps(redefine: Define): void {
+  const replace: Replace = (owner, name, value) => redefine(owner, name, { value, writable: true });
+  for (const source of impureSources()) {
+    const isCommon = commonSources.has(source.label);
+    const isRefused = (): boolean => isGuarding && (isCommon || isWhole);
+    watchSource(redefine, source, isRefused, () => check(source.label, fixes[source.impurity]));
+  }
   trapDateConstructor(replace);
-  trap(replace, performance, 'performance.', ['now'], useTimestamp);
-  trap(replace, process.hrtime, 'process.hrtime.', ['bigint'], useTimestamp);
-  trap(replace, process, 'process.', ['hrtime', 'uptime'], useTimestamp);
-  trap(replace, Math, 'Math.', ['random'], useInput);
-  trap(replace, globalThis.crypto, 'crypto.', ['getRandomValues', 'randomUUID'], useInput);
-  trap(replace, crypto, 'crypto.', ['randomBytes', 'randomFillSync', 'randomInt', 'randomUUID'], useInput);
-  trap(replace, globalThis, '', ['setTimeout', 'setInterval', 'fetch'], useEffect);
+  trapFileDates(replace, redefine);
   trapExits(replace, (message) => (isGuarding ? (violation ??= new Error(message)) : null));
   syncBuiltinESMExports();
 }
@@ -82,7 +117,7 @@ function setTraps(replace: Replace): void {
 export function installPurityGuard(): void {
   if (isInstalled) return;
   isInstalled = true;
-  setTraps(Reflect.set);
+  setTraps(define);
   if (isContained()) return;
   // Only warn of an unhandled rejection. A promise that `apply` leaves behind fails on every replica and in every
   // replay, so it must not end the process.
@@ -93,16 +128,19 @@ export function installPurityGuard(): void {
   });
 }
 
-/** Runs synchronous code under the guard. */
-export function guard<T>(run: () => T): T {
+/** Runs synchronous code under the guard of a protocol version. */
+export function guard<T>(run: () => T, version: number = protocolVersion): T {
   const before = isGuarding;
+  const wasWhole = isWhole;
   isGuarding = true;
+  isWhole = isInForce('whole-purity-guard', version);
   try {
     const result = runAs(task, run);
     if (violation !== null) throw violation;
     return result;
   } finally {
     isGuarding = before;
+    isWhole = wasWhole;
     if (!before) violation = null;
   }
 }
@@ -111,16 +149,16 @@ export function guard<T>(run: () => T): T {
  * Like {@link guard}, for a process that the node does not own. The traps exist only during `run`, so the process's
  * other code sees its own globals, and may mock them.
  */
-export function temporaryGuard<T>(run: () => T): T {
-  if (isGuarding) return guard(run);
+export function temporaryGuard<T>(run: () => T, version?: number): T {
+  if (isGuarding) return guard(run, version);
   const undo: (() => void)[] = [];
   try {
-    setTraps((owner, name, value) => {
+    setTraps((owner, name, descriptor) => {
       const own = Object.getOwnPropertyDescriptor(owner, name);
       undo.push(() => (own ? Reflect.defineProperty(owner, name, own) : Reflect.deleteProperty(owner, name)));
-      Reflect.defineProperty(owner, name, own && 'value' in own ? { value } : { value, configurable: true });
+      define(owner, name, descriptor);
     });
-    return guard(run);
+    return guard(run, version);
   } finally {
     for (const restore of undo.reverse()) restore();
     syncBuiltinESMExports();

@@ -42,6 +42,9 @@ export class Observed {
 /** The run whose handler is executing, if other viewers could take its result. */
 let current: Observed | null | undefined;
 
+/** Whether other viewers could still take the running handler's result. */
+export const isRunShareable = (): boolean => (current?.reach ?? 'none') !== 'none';
+
 /**
  * Marks the running handler's result as not shareable, because it has drawn a random value. Comparing two runs would
  * not be enough: a random choice among few values often gives the same result twice.

@@ -41,6 +41,36 @@ class Tape {
   }
 }
 
+/** The part of `Temporal` that is used here. Not every supported Node has it. */
+interface TemporalApi {
+  readonly Now: Record<string, (zone?: unknown) => unknown>;
+  readonly Instant: {
+    fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): Record<string, () => unknown> };
+  };
+}
+
+/** Makes `Temporal.Now` read `nowMs`. Returns a function that undoes this, or null without `Temporal`. */
+function replaceTemporalNow(nowMs: () => number): (() => void) | null {
+  const temporal: TemporalApi | undefined = Reflect.get(globalThis, 'Temporal');
+  if (temporal === undefined) return null;
+  const { Now, Instant } = temporal;
+  const instant = () => Instant.fromEpochMilliseconds(nowMs());
+  const zoned = (zone: unknown = (Now['timeZoneId'] ?? Now['timeZone'])?.()) => instant().toZonedDateTimeISO(zone);
+  const replacements: TemporalApi['Now'] = {
+    instant,
+    zonedDateTimeISO: zoned,
+    plainDateTimeISO: (zone) => zoned(zone)['toPlainDateTime']?.(),
+    plainDateISO: (zone) => zoned(zone)['toPlainDate']?.(),
+    plainTimeISO: (zone) => zoned(zone)['toPlainTime']?.(),
+  };
+  const originals = Object.keys(replacements).map((name) => [name, Now[name]] as const);
+  // Use `Reflect.set`, which does not throw if a polyfill has frozen its `Now`.
+  for (const [name, replacement] of Object.entries(replacements)) Reflect.set(Now, name, replacement);
+  return () => {
+    for (const [name, original] of originals) Reflect.set(Now, name, original);
+  };
+}
+
 export class Repeatable {
   private readonly times = new Tape();
   private readonly randoms = new Tape();
@@ -50,7 +80,8 @@ export class Repeatable {
   }
 
   /**
-   * Runs `work` with `Date` and `Math.random` replaced. Call it outside the sandbox, whose termination skips `finally`.
+   * Runs `work` with `Date`, `Temporal.Now` and `Math.random` replaced. Call it outside the sandbox, whose termination
+   * skips `finally`.
    */
   run<T>(work: () => T): T {
     const { Date: realDate } = globalThis;
@@ -65,9 +96,11 @@ export class Repeatable {
     globalThis.Date = replaced;
     realDate.prototype.constructor = replaced;
     Math.random = this.randoms.play(realRandom);
+    const restoreTemporal = replaceTemporalNow(now);
     try {
       return work();
     } finally {
+      restoreTemporal?.();
       realDate.now = realNow;
       globalThis.Date = realDate;
       realDate.prototype.constructor = realDate;
