@@ -3,6 +3,14 @@ import { z } from 'zod';
 // What `kimberlite backup` and `tenant move` exchange with a node's admin port. Each request is a POST with the cluster
 // id in `x-kimberlite-action`. A stream that is refused ends with a `refusal` note.
 
+export {
+  describeReplacement,
+  type Replacement,
+  replacement,
+  replacementFile,
+  timeMs,
+} from '../storage/replacement-record.ts';
+
 export const paths = {
   offer: '/backup/offer',
   /** `?checksum=C&from=N` streams the manifest (piece 0) and the parts, from piece N. */
@@ -122,21 +130,6 @@ export const locationLengthMax = 256;
 export const archiveName = z.object({ id: z.string().regex(/^[\da-f]{16}$/), location: z.string() });
 export type ArchiveName = z.infer<typeof archiveName>;
 export const archiveList = z.object({ archives: z.array(archiveName) });
-
-/** Milliseconds since 1970, within the range of a `Date`. */
-export const timeMs = count.max(8.64e15);
-
-/** The mark of a cluster that a restore has replaced: the id of the new cluster, and the time of the restore. */
-export const replacement = z.object({ by: checksum, atMs: timeMs });
-export type Replacement = z.infer<typeof replacement>;
-
-/** The file in which a node's data directory keeps that mark. */
-export const replacementFile = 'replaced.json';
-
-export const describeReplacement = ({ by, atMs }: Replacement): string =>
-  `a restore replaced this cluster with cluster ${by} at ${new Date(atMs).toISOString()}, so writes to this one are ` +
-  'missing there, and timers may run twice. Stop its nodes and archivers. If the restore was a mistake, run ' +
-  '`kimberlite cluster up --revive`.';
 
 /**
  * What `kimberlite backup` reports to a node about its progress. It gives ages instead of timestamps, so that the two

@@ -1,8 +1,22 @@
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import { z } from 'zod';
-import { describeReplacement, type Replacement, replacement, replacementFile } from '../backup/protocol.ts';
 import { SavedFile } from '../platform/saved-file.ts';
+
+/** Milliseconds since 1970, within the range of a `Date`. */
+export const timeMs = z.number().int().nonnegative().max(8.64e15);
+
+/** The mark of a cluster that a restore has replaced: the id of the new cluster, and the time of the restore. */
+export const replacement = z.object({ by: z.string().regex(/^[0-9a-f]{32}$/), atMs: timeMs });
+export type Replacement = z.infer<typeof replacement>;
+
+/** The file in which a node's data directory keeps that mark. */
+export const replacementFile = 'replaced.json';
+
+export const describeReplacement = ({ by, atMs }: Replacement): string =>
+  `a restore replaced this cluster with cluster ${by} at ${new Date(atMs).toISOString()}, so writes to this one are ` +
+  'missing there, and timers may run twice. Stop its nodes and archivers. If the restore was a mistake, run ' +
+  '`kimberlite cluster up --revive`.';
 
 /** `location` is the archive below which the bucket has the mark. */
 const saved = replacement.extend({ cluster: z.string(), location: z.string() });
