@@ -35,6 +35,8 @@ export interface Scenario {
   readonly load: Load;
   /** The rate at which the primary can commit. */
   readonly capacity: OverTime;
+  /** Whether the capacity is 0 at times because the quorum's checkpoints lag. */
+  readonly isCheckpointBound?: boolean;
   readonly voters: readonly Voter[];
   readonly seconds?: number;
   /** Makes the primary and the voters stall at random for a fifth of the time, without changing their mean rates. */
@@ -125,6 +127,7 @@ function fakePrimary(backups: number) {
     applied: 1,
     group: { voters: Array.from({ length: backups + 1 }, (_, voter) => voter) },
     wal: { entries: { get: () => entry } },
+    checkpointing: { due: [] },
     members: { heard: new Map() },
     clientTable: { sessions: new Map([['client', session]]) },
     intake: { serving: true, queue: [], pace: undefined },
@@ -140,7 +143,7 @@ function arrivals(load: Load, queued: number, at: (value: OverTime) => number): 
 }
 
 /** Runs until every voter has caught up once, or for the whole of `seconds` if that is given. */
-export function simulate({ load, capacity, voters, seconds, noiseSeed }: Scenario) {
+export function simulate({ load, capacity, isCheckpointBound, voters, seconds, noiseSeed }: Scenario) {
   const pacer = new CatchUpPacer();
   const { replica, session } = fakePrimary(voters.length);
   const backups = voters.map(({ checkpoint }) => new Backup(checkpoint));
@@ -162,6 +165,7 @@ export function simulate({ load, capacity, voters, seconds, noiseSeed }: Scenari
     replica.now = second * 1e6;
     replica.head = replica.applied = opAt(seen.written);
     replica.intake.queue = queued > 1e-9 ? [{ client: 'client', session: 1, number: seen.written + queued }] : [];
+    replica.checkpointing.due = isCheckpointBound && at(capacity) === 0 ? [1, 2] : [];
     const noise = voterNoise();
     for (const [index, { speed, link = 1000, isGreedy = false, isDown = (each) => each < 60 }] of voters.entries()) {
       const backup = backups[index];
@@ -174,6 +178,7 @@ export function simulate({ load, capacity, voters, seconds, noiseSeed }: Scenari
         pacer.observe(replica, { type: 'request-start-view', from: index + 1 });
       for (let op = storedOps; op < opAt(backup.stored) && !backup.isSyncing; op++)
         pacer.observe(replica, { type: 'prepare-ok', from: index + 1 });
+      if (backup.isSyncing) pacer.observe(replica, { type: 'request-segments', from: index + 1 });
       backup.apply(at(speed) * noise * stepSeconds, seen.written, second);
       replica.members.heard.set(index + 1, { atUs: replica.now, applied: backup.isSyncing ? 0 : opAt(backup.applied) });
     }

@@ -108,6 +108,31 @@ describe('a voter that would never catch up does, while writes keep a quarter of
   });
 });
 
+describe('writes that wait for checkpoints', () => {
+  const workload = {
+    load: { outstanding: 1 },
+    capacity: (second, isPaced) => (second % 8 < 2 && !isPaced ? 0 : 4 / 3),
+  };
+  const voter = { speed: 1, link: 10, checkpoint: 300 };
+
+  test('give a voter that is still fetching a head start', () => {
+    const [bound, free] = [true, false].map((isCheckpointBound) =>
+      simulate({ ...workload, isCheckpointBound, voters: [voter] }),
+    );
+    expect([bound.pacedFrom < 65, free.pacedFrom > 90]).toEqual([true, true]);
+    expect(bound.caughtUpAt[0]).toBeLessThan(free.caughtUpAt[0] - 15);
+  });
+
+  test.each<[number, Voter]>([
+    [30, { ...voter, checkpoint: Infinity }],
+    [10, { ...voter, isDown: (second) => second < 60 || second > 67 }],
+    [0, { ...voter, isDown: () => true }],
+  ])('lose no more than %d s to a fetch that never ends', (seconds, each) => {
+    const { pacedSeconds } = simulate({ ...workload, isCheckpointBound: true, voters: [each] });
+    expect(pacedSeconds).toBeLessThan(seconds + 0.5);
+  });
+});
+
 describe('a limit that cannot help', () => {
   test.each<[string, Voter]>([
     ['is down', { speed: 1, isDown: () => true }],
@@ -128,7 +153,7 @@ describe('a limit that cannot help', () => {
 
   test.each<[string, number, Partial<Scenario>]>([
     ['the voter dies', 4, { voters: [{ speed: 1, isDown: (second) => second < 60 || second > 160 }] }],
-    ['the voter gets stuck', 16, { voters: [{ speed: (second) => (second < 160 ? 1 : 0) }] }],
+    ['the voter gets stuck', 22, { voters: [{ speed: (second) => (second < 160 ? 1 : 0) }] }],
     ['the load drops', 12, { load: { rate: (second) => (second < 160 ? 1.2 : 0), queuedMax: 1 } }],
   ])('ends when %s, within %d s', (_, seconds, change) => {
     const { pacedFrom, pacedUntil } = simulate({ ...saturating, seconds: 400, voters: [{ speed: 1 }], ...change });

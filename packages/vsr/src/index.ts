@@ -57,6 +57,7 @@ export {
   type RequestId,
   requestStage,
 } from './requests/intake-status.ts';
+export { checkpointsLag } from './checkpoint/state.ts';
 export { hasAmpleSpace } from './space/fit-op.ts';
 export { checkpointBytes, storedCheckpointBytes } from './space/state.ts';
 export { type SessionLimits, smallSessionTable } from './sessions/eviction.ts';

@@ -1,4 +1,4 @@
-import type { Message, Replica } from '@kimberlite/vsr';
+import { checkpointsLag, type Message, type Replica } from '@kimberlite/vsr';
 import { lagOpsMax, type StatusWarning } from '@kimberlite/wire';
 import { LogGaps } from './log-gaps.ts';
 import { LogGrowth } from './log-growth.ts';
@@ -12,6 +12,8 @@ import { WriteProbe } from './write-probe.ts';
 const delayUs = { far: 3_000_000, caughtUp: 1_000_000 } as const;
 /** A voter that has answered no heartbeat for this long counts as down. */
 const silenceUs = 3_000_000;
+/** A voter counts as fetching for this long after it has requested data, since it must also load or apply that. */
+const fetchingUs = 15_000_000;
 
 /** What the pacer keeps while the replica serves as the primary of one view. */
 interface Serving {
@@ -26,10 +28,14 @@ export class CatchUpPacer {
   /** The sizes and times of applied ops. A backup records them too, because it may become the primary. */
   private readonly growth = new LogGrowth();
   private serving: Serving | null = null;
+  /** When each peer last requested segments or a prepare. */
+  private readonly requestedUs = new Map<number, number>();
 
   /** Call it after the replica has handled the message. */
   observe<State>(r: Replica<State>, message: Message): void {
     if (message.type === 'prepare-ok') this.serving?.gaps.noteAck(message.from);
+    if (message.type === 'request-segments' || message.type === 'request-prepare')
+      this.requestedUs.set(message.from, r.now);
     if (message.type === 'request-start-view') this.serving?.gaps.noteStartViewRequest(message.from, r.head, r.now);
   }
 
@@ -42,7 +48,9 @@ export class CatchUpPacer {
       this.serving = { view: r.view, gaps: new LogGaps(r.head), policy: new PacePolicy(), probe: new WriteProbe() };
     if (this.serving !== null) {
       const { gaps, policy, probe } = this.serving;
-      const writes = { bytes: this.growth.bytes, areSlow: probe.check(r), areQueued: intake.queue.length > 0 };
+      const areQueued = intake.queue.length > 0;
+      const areStalled = areQueued && checkpointsLag(r);
+      const writes = { bytes: this.growth.bytes, areSlow: probe.check(r), areQueued, areStalled };
       const others = r.group.voters.filter((voter) => voter !== r.self);
       policy.update(r.now, writes, new Map(others.map((voter) => [voter, this.standingOf(r, voter, gaps)])));
     }
@@ -64,12 +72,14 @@ export class CatchUpPacer {
 
   private standingOf<State>(r: Replica<State>, voter: number, gaps: LogGaps): Standing {
     const heard = r.members.heard.get(voter);
-    // A backup reports op 0 while it fetches a checkpoint, is quarantined or has a full disk.
-    if (heard === undefined || heard.applied === 0 || r.now - heard.atUs > silenceUs) return { type: 'unknown' };
+    if (heard === undefined || r.now - heard.atUs > silenceUs) return { type: 'unknown' };
     const { applied, atUs } = heard;
+    const isFetching = r.now - (this.requestedUs.get(voter) ?? Number.NEGATIVE_INFINITY) <= fetchingUs;
+    // A backup reports op 0 while it fetches a checkpoint, is quarantined or has a full disk.
+    if (applied === 0) return { type: isFetching ? 'fetching' : 'unknown' };
     const behindUs = atUs - this.growth.passedUs(applied);
     if (behindUs <= delayUs.caughtUp && r.applied - applied <= lagOpsMax) return { type: 'caught-up' };
-    if (gaps.isClosing(voter, applied)) return { type: 'unknown' };
+    if (gaps.isClosing(voter, applied)) return { type: isFetching ? 'fetching' : 'unknown' };
     return { type: 'behind', bytes: this.growth.bytesAt(applied), isFar: behindUs > delayUs.far };
   }
 }

@@ -11,8 +11,8 @@ import { Series } from './series.ts';
 // A limit helps only if callers slow down. Callers on a schedule do not, and a limit would merely move the backlog from
 // the voter to them. So unless writes are slow already, the primary acts only on long evidence, and delays them little.
 
-/** The limit lies between these shares of the full rate. */
-const share = { min: 1 / 4, max: 3 / 4 } as const;
+/** The limit lies between these shares of the full rate. That of a head start is fixed, since no speed is known. */
+const share = { min: 1 / 4, max: 3 / 4, headStart: 1 / 2 } as const;
 /** The longest round. Calls that keep arriving at the full rate wait for less than their default timeout in one. */
 const roundUs = 30_000_000;
 /** A round aims to finish this much earlier, in case the voter stalls. */
@@ -39,7 +39,12 @@ const unaidedSecondsMax = 1800;
  * acts before a long measurement, unless the voter has this multiple of the full rate, would catch up within
  * `unaidedSeconds`, or would need over `aidedSeconds` with the lowest limit.
  */
-const early = { speedShare: 3, unaidedSeconds: 30, aidedSeconds: 60 } as const;
+const early = { speedShare: 3, unaidedSeconds: 30, aidedSeconds: 120 } as const;
+/**
+ * If writes wait for checkpoints for this share of the time, no replica has speed to spare. A voter that is still
+ * fetching must write the same checkpoints afterwards, so it gets one round as a head start.
+ */
+const stalledShareMin = 1 / 10;
 
 /** A round has failed if the voter takes longer than this to gain one second of writes. It may wait for a checkpoint. */
 const gainUsMax = 15_000_000;
@@ -54,12 +59,14 @@ export interface Writes {
   /** Whether writes take a quarter of a second or more. */
   readonly areSlow: boolean;
   readonly areQueued: boolean;
+  /** Whether they wait for a quorum to finish a checkpoint. */
+  readonly areStalled: boolean;
 }
 
 export type Standing =
   | { readonly type: 'caught-up' }
-  /** The voter's speed cannot be seen: it is down, or is fetching a checkpoint or a gap in its log. */
-  | { readonly type: 'unknown' }
+  /** The voter's speed cannot be seen. It is fetching a checkpoint or a gap in its log, or else is down or stuck. */
+  | { readonly type: 'fetching' | 'unknown' }
   /** The voter has applied `bytes`. Only one that `isFar` behind starts a round. */
   | { readonly type: 'behind'; readonly bytes: number; readonly isFar: boolean };
 
@@ -79,6 +86,7 @@ interface Laggard {
   lag: Series;
   /** Whether it gained throughout its last round. Its next round then needs only a short measurement. */
   wasHelped: boolean;
+  hadHeadStart: boolean;
   failures: number;
   retryUs: number;
 }
@@ -89,17 +97,18 @@ interface Round {
   readonly fullRate: number;
   readonly waitUsMax: number;
   readonly endUs: number;
-  /** The voter's lag when it last gained a second of writes. */
-  gained: { readonly lag: number; readonly atUs: number };
+  /** The voter's lag when it last gained a second of writes. Null in a head start, which is not judged by gains. */
+  gained: { readonly lag: number; readonly atUs: number } | null;
 }
 
 /** Decides when a primary limits its writes for a lagging voter, and by how much. */
 export class PacePolicy {
   limit: Limit | null = null;
   private round: Round | null = null;
-  /** The primary's position, and whether its writes were slow (1) or not (0), since a round last began or ended. */
+  /** The primary's position, and whether its writes were slow or stalled (1 or 0), since a round last began or ended. */
   private written = new Series();
   private slow = new Series();
+  private stalled = new Series();
   /** When requests were last seen in the queue. */
   private queuedUs = 0;
   private readonly laggards = new Map<number, Laggard>();
@@ -108,13 +117,14 @@ export class PacePolicy {
   update(nowUs: number, writes: Writes, voters: ReadonlyMap<number, Standing>): void {
     this.written.add(nowUs, writes.bytes);
     this.slow.add(nowUs, writes.areSlow ? 1 : 0);
+    this.stalled.add(nowUs, writes.areStalled ? 1 : 0);
     if (writes.areQueued) this.queuedUs = nowUs;
     for (const voter of this.laggards.keys()) if (!voters.has(voter)) this.laggards.delete(voter);
     for (const [voter, standing] of voters) this.follow(voter, standing, nowUs);
     const before = this.round;
     if (before === null) this.round = this.nextRound(voters, nowUs);
-    else if (voters.get(before.voter)?.type !== 'behind' || !this.continues(before, nowUs)) this.endRound();
-    if (this.round !== before) [this.written, this.slow] = [new Series(), new Series()];
+    else if (!this.continues(before, voters.get(before.voter), nowUs)) this.endRound();
+    if (this.round !== before) [this.written, this.slow, this.stalled] = [new Series(), new Series(), new Series()];
     this.limit = this.round && limitOf(this.round, nowUs);
   }
 
@@ -122,7 +132,7 @@ export class PacePolicy {
     if (standing.type === 'caught-up') return void this.laggards.delete(voter);
     const laggard = this.laggards.get(voter) ?? newLaggard(nowUs);
     this.laggards.set(voter, laggard);
-    if (standing.type === 'unknown') return watchAfresh(laggard);
+    if (standing.type !== 'behind') return watchAfresh(laggard);
     laggard.applied.add(nowUs, standing.bytes);
     laggard.lag.add(nowUs, this.written.latest - standing.bytes);
   }
@@ -134,18 +144,31 @@ export class PacePolicy {
       const round = standing?.type === 'behind' && standing.isFar ? this.roundFor(voter, laggard, nowUs) : null;
       if (round !== null) return round;
     }
+    for (const [voter, laggard] of this.laggards)
+      if (voters.get(voter)?.type === 'fetching' && !laggard.hadHeadStart) return this.headStart(voter, laggard, nowUs);
     return null;
   }
 
-  private roundFor(voter: number, laggard: Laggard, nowUs: number): Round | null {
+  private headStart(voter: number, laggard: Laggard, nowUs: number): Round | null {
+    const { spanUs } = saturation;
+    if (this.stalled.spanUs < spanUs || this.stalled.mean(spanUs) < stalledShareMin) return null;
+    const fullRate = this.fullRate();
+    if (fullRate === 0 || this.slow.mean(spanUs) < saturation.share) return null;
+    laggard.hadHeadStart = true;
+    return { voter, laggard, fullRate, waitUsMax: waitsUsMax.saturated, endUs: nowUs + roundUs, gained: null };
+  }
+
+  /** The higher of the long-term and the recent rate, so that neither a stall nor a rising load makes it too low. */
+  private fullRate(): number {
     assert(this.round === null, 'a limit is derived only from a rate without a limit');
+    return Math.max(this.written.rate(measureUs.short), this.written.rate(measureUs.long));
+  }
+
+  private roundFor(voter: number, laggard: Laggard, nowUs: number): Round | null {
     const { applied, lag } = laggard;
     if (nowUs - laggard.sinceUs < burstUs || nowUs < laggard.retryUs) return null;
     if (lag.spanUs < measureUs.short || applied.rate(measureUs.short) <= 0) return null;
-    // Take the higher of the long-term and the recent rate, so that neither a stall nor a load that has just risen
-    // makes the limit too low.
-    const recentRate = this.written.rate(measureUs.short);
-    const fullRate = Math.max(recentRate, this.written.rate(measureUs.long));
+    const fullRate = this.fullRate();
     const speed = applied.rate(measureUs.long);
     const aidedSeconds = lag.latest / (speed - share.min * fullRate);
     if (speed < speedShareMin * fullRate || aidedSeconds > aidedSecondsMax) return null;
@@ -155,17 +178,20 @@ export class PacePolicy {
     const waitUsMax = isSaturated ? waitsUsMax.saturated : waitsUsMax.spare;
     const gained = { lag: lag.latest, atUs: nowUs };
     const round = { voter, laggard, fullRate, waitUsMax, endUs: nowUs + roundUs, gained };
-    return limitOf(round, nowUs).bytesPerSecond < recentRate ? round : null;
+    return limitOf(round, nowUs).bytesPerSecond < this.written.rate(measureUs.short) ? round : null;
   }
 
-  private continues(round: Round, nowUs: number): boolean {
+  private continues(round: Round, standing: Standing | undefined, nowUs: number): boolean {
     const { laggard, fullRate } = round;
-    if (laggard.lag.latest <= round.gained.lag - fullRate) round.gained = { lag: laggard.lag.latest, atUs: nowUs };
     const isMeasured = this.written.spanUs >= measureUs.short;
-    const isUnslowed = isMeasured && this.written.rate(measureUs.short) >= unslowedShare * fullRate;
-    const hasFailed = isUnslowed || nowUs - round.gained.atUs >= gainUsMax;
     // No request waits for the limit any more, because the load has dropped below it.
     const isIdle = isMeasured && nowUs - this.queuedUs >= measureUs.short;
+    if (round.gained === null)
+      return (standing?.type === 'fetching' || standing?.type === 'behind') && !isIdle && nowUs < round.endUs;
+    if (standing?.type !== 'behind') return false;
+    if (laggard.lag.latest <= round.gained.lag - fullRate) round.gained = { lag: laggard.lag.latest, atUs: nowUs };
+    const isUnslowed = isMeasured && this.written.rate(measureUs.short) >= unslowedShare * fullRate;
+    const hasFailed = isUnslowed || nowUs - round.gained.atUs >= gainUsMax;
     laggard.wasHelped = !hasFailed && !isIdle;
     if (hasFailed)
       laggard.retryUs = nowUs + 1000 * backoffMs(retryMs.first, laggard.failures++, { maxMs: retryMs.max });
@@ -187,7 +213,15 @@ function needsHelp({ lag, wasHelped }: Laggard, mayActEarly: boolean): boolean {
 }
 
 function newLaggard(sinceUs: number): Laggard {
-  return { sinceUs, applied: new Series(), lag: new Series(), wasHelped: false, failures: 0, retryUs: 0 };
+  return {
+    sinceUs,
+    applied: new Series(),
+    lag: new Series(),
+    wasHelped: false,
+    hadHeadStart: false,
+    failures: 0,
+    retryUs: 0,
+  };
 }
 
 function watchAfresh(laggard: Laggard): void {
@@ -196,7 +230,8 @@ function watchAfresh(laggard: Laggard): void {
 }
 
 /** The rate at which the voter catches up within the round. It drops if the voter falls behind that schedule. */
-function limitOf({ voter, laggard, fullRate, waitUsMax, endUs }: Round, nowUs: number): Limit {
+function limitOf({ voter, laggard, fullRate, waitUsMax, endUs, gained }: Round, nowUs: number): Limit {
+  if (gained === null) return { voter, bytesPerSecond: share.headStart * fullRate, share: share.headStart, waitUsMax };
   const speed = laggard.applied.rate(measureUs.long);
   const wanted = speed - (1_000_000 * laggard.lag.latest) / Math.max(1, endUs - marginUs - nowUs);
   const bytesPerSecond = Math.max(share.min * fullRate, Math.min(wanted, share.max * Math.min(speed, fullRate)));
