@@ -239,8 +239,8 @@ export const features = {
    */
   'bounded-replay': 7,
   /**
-   * Without an edition, a timer whose mutation rejects does not count as failed. Neither it nor a timer that its
-   * precondition stops fills a quota with its input.
+   * Without an edition, a timer whose mutation rejects does not count as failed, and its input does not fill a
+   * quota.
    */
   'declined-timers': 7,
   /** Actions with derived run ids are queued in the order of their starts. */

@@ -179,15 +179,21 @@ test('without the edition, a rejection is neither counted nor listed, and can st
 });
 
 test.each([
-  ['rejected', { call: { name: 'pay', input: JSON.stringify('x'.repeat(4_000)) } }],
-  [
-    'stopped by their precondition',
-    {
-      if: [{ table: 'paid', key: { id: 1 }, exists: true }],
-      commands: [{ ...insert, row: { to: 'x'.repeat(4_000) } }],
-    },
-  ],
-])('the inputs of timers that are %s do not fill a quota', (_, work) => {
+  ['rejection', { call: { name: 'pay', input: '"ada"' } }],
+  ['precondition', { if: [{ table: 'paid', key: { id: 9 }, exists: true }], commands: [insert] }],
+])('a timer that a %s stops can be retried, although rows use most of the quota', (_, work) => {
+  const node = Object.assign(new Payments(), { ending: 'rejects' });
+  node.exec('SetQuota', { quotaBytes: 100_000 });
+  expect(node.exec('Insert', { ...insert, row: { to: 'x'.repeat(70_000) } })?.code).toBeUndefined();
+  node.exec('Schedule', { timer: 't', afterMs: 1, ...work });
+  node.pass(10);
+  expect(node.rows('$timers')[0].state).toBe('failed');
+  node.exec('RetryTimer', { timer: 't' });
+  expect(node.rows('$timers')[0].state).toBe('pending');
+});
+
+test('the inputs of rejected timers do not fill a quota', () => {
+  const work = { call: { name: 'pay', input: JSON.stringify('x'.repeat(4_000)) } };
   const node = Object.assign(new Payments(), { ending: 'rejects' });
   node.exec('SetQuota', { quotaBytes: 100_000 });
   for (let i = 0; i < 50; i++) {

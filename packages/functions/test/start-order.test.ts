@@ -50,6 +50,13 @@ test("a client's own starts keep their due time", () => {
   expect(new Set(node.rows('$actions').map(({ dueAt, startedAt }) => dueAt - startedAt))).toEqual(new Set([0, 5_000]));
 });
 
+test.each([0, 999, 1_000])('an action may be due %i microseconds before the last safe integer', (before) => {
+  const node = new Primary(functions, []);
+  const at = Number.MAX_SAFE_INTEGER - before;
+  node.send([{ type: 'StartAction', tenantId: 1, name: 'send', input: '1', at }]);
+  expect(node.rows('$actions').map(({ dueAt }) => dueAt)).toEqual([at]);
+});
+
 test('protocol version 6 gives the same ids and one due time, and its actions stay ahead of later ones', () => {
   const [older, newer] = [6, 7].map((version) => Object.assign(new Primary(functions, []), { version }));
   for (const node of [older, newer]) fire(node, {}, 0);

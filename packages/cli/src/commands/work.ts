@@ -62,7 +62,7 @@ export function addWork(program: Command, context: Context): void {
     add(
       'retry',
       'run failed work again',
-      'Run failed timers and actions again. --all leaves out timers whose precondition did not hold.',
+      'Run failed timers and actions again. --all includes timers whose mutation rejected, and leaves out those whose precondition did not hold.',
       ' --all',
     ),
     'Retried',

@@ -138,7 +138,7 @@ function recordRun(
   const before = failureOf(timer);
   const { transaction: packed } = timer;
   const changesNotes = failure !== undefined || (before !== undefined && set['state'] !== 'done');
-  const dropsWork = set['state'] === 'failed' && !keepsWork(draft, tenantId, failure);
+  const dropsWork = set['state'] === 'failed' && !keepsWork(draft, tenantId, failure, set['lastError']);
   const noted =
     changesNotes && !dropsWork && packed !== null && draft.rules.keepsFailedTimers
       ? { ...set, transaction: withNotes(packed, { origin: notesOf(packed).origin, failure }) }

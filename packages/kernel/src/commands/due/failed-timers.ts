@@ -39,17 +39,18 @@ export const finalFailure = (dueAt: number, code: string, part: string | undefin
   status: code === 'PreconditionFailed' && part?.startsWith('if[') === true ? 'declined' : 'failed',
 });
 
-/** A declined timer keeps its work only while its tenant uses less than this share of its quota of bytes. */
+/** A normal rejection keeps its input only while the tenant's timers take less than this share of its quota of bytes. */
 const declinedQuotaShare = 0.1;
 
 /**
- * Whether a timer that has ended with this failure keeps its work for a retry. A declined timer is a normal outcome, so
- * a tenant may have very many, and their work must not use up a quota that the tenant needs for its rows.
+ * Whether a timer that has ended with this failure and error code keeps its work for a retry. Without an edition a
+ * rejection is a normal outcome, so a tenant may have very many, and their inputs must not use up a quota that the
+ * tenant needs for its rows.
  */
-export function keepsWork(draft: Draft, tenantId: number, failure: TimerFailure | undefined): boolean {
-  if (failure?.status !== 'declined' || !draft.rules.declinesRejectedTimers) return true;
-  const { quotaBytes = null, usedBytes = 0 } = draft.tenant(tenantId) ?? {};
-  return quotaBytes === null || usedBytes < quotaBytes * declinedQuotaShare;
+export function keepsWork(draft: Draft, tenantId: number, failure: TimerFailure | undefined, code: unknown): boolean {
+  if (failure?.status !== 'declined' || code !== 'FunctionRejected' || !draft.rules.declinesRejectedTimers) return true;
+  const quotaBytes = draft.tenant(tenantId)?.quotaBytes ?? null;
+  return quotaBytes === null || (draft.table(tenantId, timersTable)?.rowBytes ?? 0) < quotaBytes * declinedQuotaShare;
 }
 
 export const failureOf = (timer: TimerRow | undefined): TimerFailure | undefined =>

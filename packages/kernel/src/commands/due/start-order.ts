@@ -39,7 +39,8 @@ function lastDelayed(draft: Draft, tenantId: number, dueAt: number): Place | und
 
 /** The due time that queues a new action after those that were started before it for the time `dueAt`. */
 export function dueInStartOrder(draft: Draft, tenantId: number, name: string, { dueAt, runId }: Place): number {
-  if (!draft.rules.ordersDerivedStarts) return dueAt;
+  // The latest due times are left as they are, because a later one would not be a safe integer.
+  if (!draft.rules.ordersDerivedStarts || dueAt > Number.MAX_SAFE_INTEGER - delayedSpreadUs) return dueAt;
   const isReady = dueAt === draft.timestamp;
   const last = isReady ? lastReady(draft, tenantId, name) : lastDelayed(draft, tenantId, dueAt);
   if (last === undefined) return dueAt;
