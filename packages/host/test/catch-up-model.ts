@@ -29,6 +29,8 @@ export interface Voter {
   readonly checkpoint?: number;
   /** Repair takes half of the link, even if new prepares are then lost. A window of large ops does that. */
   readonly isGreedy?: boolean;
+  /** It loses a single prepare at this interval, and fetches it at once. */
+  readonly lossSeconds?: number;
 }
 
 export interface Scenario {
@@ -173,11 +175,13 @@ export function simulate({ load, capacity, isCheckpointBound, voters, seconds, n
         backup.miss(from, seen.written);
         continue;
       }
+      const { lossSeconds } = voters[index];
+      const hasLost = lossSeconds !== undefined && step % Math.round(lossSeconds / stepSeconds) === 0;
       const storedOps = opAt(backup.stored);
-      if (backup.receive(from, seen.written, link * stepSeconds, isGreedy))
+      if (backup.receive(from, seen.written, link * stepSeconds, isGreedy) || hasLost)
         pacer.observe(replica, { type: 'request-start-view', from: index + 1 });
       for (let op = storedOps; op < opAt(backup.stored) && !backup.isSyncing; op++)
-        pacer.observe(replica, { type: 'prepare-ok', from: index + 1 });
+        pacer.observe(replica, { type: 'prepare-ok', from: index + 1, op: replica.head });
       if (backup.isSyncing) pacer.observe(replica, { type: 'request-segments', from: index + 1 });
       backup.apply(at(speed) * noise * stepSeconds, seen.written, second);
       replica.members.heard.set(index + 1, { atUs: replica.now, applied: backup.isSyncing ? 0 : opAt(backup.applied) });

@@ -55,6 +55,7 @@ describe('a voter that would never catch up does, while writes keep a quarter of
   test.each<[string, number, Workload, Voter]>([
     ['as fast as saturating writes', 270, saturating, { speed: 1 }],
     ['slower than saturating writes', 540, saturating, { speed: 0.7 }],
+    ['losing a prepare every 20 seconds', 540, saturating, { speed: 0.95, lossSeconds: 20 }],
     ['as fast as a few callers', 260, fewCallers, { speed: 1 }],
     ['behind a link that cannot carry the writes', 400, saturating, { speed: 10, link: 0.9, isGreedy: true }],
     ['stalling for each checkpoint', 260, saturating, { speed: (s) => (s % 16 < 8 ? 2 : 0) }],

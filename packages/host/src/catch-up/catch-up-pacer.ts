@@ -33,10 +33,12 @@ export class CatchUpPacer {
 
   /** Call it after the replica has handled the message. */
   observe<State>(r: Replica<State>, message: Message): void {
-    if (message.type === 'prepare-ok') this.serving?.gaps.noteAck(message.from);
+    if (message.type === 'prepare-ok') this.serving?.gaps.noteAck(message.from, message.op);
     if (message.type === 'request-segments' || message.type === 'request-prepare')
       this.requestedUs.set(message.from, r.now);
-    if (message.type === 'request-start-view') this.serving?.gaps.noteStartViewRequest(message.from, r.head, r.now);
+    if (message.type !== 'request-start-view') return;
+    const applied = r.members.heard.get(message.from)?.applied ?? 0;
+    this.serving?.gaps.noteStartViewRequest(message.from, r.head, applied, r.now);
   }
 
   /** Call it four times per second. Writes that take longer than that interval count as slow. */
