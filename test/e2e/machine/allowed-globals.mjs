@@ -35,7 +35,10 @@ const pureCrypto = `
   getDiffieHellman hash hkdfSync parsePKCS12 pbkdf2Sync privateDecrypt privateEncrypt publicDecrypt scryptSync
   timingSafeEqual verify`;
 const laterCrypto = 'argon2 checkPrime generateKey generateKeyPair generatePrime hkdf pbkdf2 scrypt subtle';
-const outsideCrypto = 'fips getCipherInfo getCiphers getCurves getFips getHashes getMacs setEngine setFips';
+const outsideCrypto =
+/** Released machines may log these. */
+const processUsage = 'availableMemory cpuUsage memoryUsage resourceUsage threadCpuUsage';
+  'fips getCipherInfo getCiphers getCurves getFips getHashes getMacs secureHeapUsed setEngine setFips';
 /** `getRandomValues` calls that of `webcrypto`. */
 const mixedCrypto = 'DiffieHellmanGroup ECDH KeyObject Sign getRandomValues webcrypto';
 
@@ -65,7 +68,7 @@ export const allowed = {
     clearMarks clearMeasures clearResourceTimings mark markResourceTiming measure onresourcetimingbufferfull
     setResourceTimingBufferSize timerify`),
   'PerformanceEntry.prototype': names('entryType toJSON'),
-  process: names(processMembers),
+  process: names(processUsage, processMembers),
   Temporal: names(`
     Calendar Duration Instant Now PlainDate PlainDateTime PlainMonthDay PlainTime PlainYearMonth TimeZone ZonedDateTime`),
   'Temporal.Now': [],

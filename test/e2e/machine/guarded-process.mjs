@@ -72,8 +72,6 @@ const further = [
   () => new Event('made').timeStamp,
   () => new File([], 'made').lastModified,
   () => URL.createObjectURL(new Blob([])),
-  () => process.cpuUsage(),
-  () => process.memoryUsage.rss(),
   () => os.uptime(),
   () => nodeCrypto.pseudoRandomBytes(1),
   () => nodeCrypto.randomFill(new Uint8Array(1), () => {}),
@@ -116,6 +114,7 @@ const deterministic = [
   () => nodeCrypto.publicEncrypt({ key: rsa, padding: constants.RSA_NO_PADDING }, data),
   () => new nodeCrypto.DiffieHellman(prime) instanceof nodeCrypto.DiffieHellman,
   keyFromSecret,
+  () => [typeof process.memoryUsage().rss, typeof process.cpuUsage().user],
   () => [setImmediate(() => {}).hasRef(), queueMicrotask(() => {}), structuredClone(new URL('http://a/').host)],
 ];
 const expected = deterministic.map((use) => JSON.stringify(use()));

@@ -1,12 +1,12 @@
 import crypto, { KeyObject } from 'node:crypto';
 import os from 'node:os';
 
-// Everything among Node's globals and in `node:crypto` that gives synchronous code a different result on each run. A
-// custom state machine may not use these, and a live query that draws from a random one is not shared. A test compares
-// this list with the running Node.
+// The clocks and sources of randomness that synchronous code finds among Node's globals and in `node:crypto`. A custom
+// state machine may not use these, and a live query that draws from a random one is not shared. A test compares this
+// list with the running Node. The process's use of memory and CPU is not listed, because released machines may log it.
 
-/** `usage` is the process's use of resources. `effect` is a timer or request, which each replica would repeat. */
-export type Impurity = 'clock' | 'random' | 'usage' | 'effect';
+/** `effect` is a timer or request, which each replica would repeat. */
+export type Impurity = 'clock' | 'random' | 'effect';
 
 export interface ImpureSource {
   readonly owner: object;
@@ -94,6 +94,7 @@ function clockSources(): ImpureSource[] {
     ...of(now, 'Temporal.Now.*()', Object.getOwnPropertyNames(now ?? {})),
     ...of(Intl.DateTimeFormat.prototype, 'DateTimeFormat.*() without a date', ['format', 'formatToParts'], hasNoDate),
     ...of(performance, 'performance.*()', ['now', 'toJSON', 'eventLoopUtilization']),
+    ...of(performance, 'performance.*()', ['getEntries', 'getEntriesByName', 'getEntriesByType']),
     ...of(performance, 'performance.*', ['timeOrigin', 'nodeTiming']),
     ...of(prototypeOf('PerformanceEntry'), 'PerformanceEntry.*', ['startTime', 'duration']),
     ...of(prototypeOf('Event'), 'Event.*', ['timeStamp']),
@@ -124,23 +125,11 @@ export function randomSources(): ImpureSource[] {
   ];
 }
 
-function usageSources(): ImpureSource[] {
-  const of = lister('usage');
-  return [
-    ...of(process.memoryUsage, 'process.memoryUsage.*()', ['rss']),
-    ...of(process, 'process.*()', ['cpuUsage', 'threadCpuUsage', 'resourceUsage', 'memoryUsage', 'availableMemory']),
-    ...of(performance, 'performance.*()', ['getEntries', 'getEntriesByName', 'getEntriesByType']),
-    ...of(crypto, 'crypto.*()', ['secureHeapUsed']),
-    ...of(os, 'os.*()', ['freemem', 'loadavg']),
-  ];
-}
-
 /** Reads the globals on each call, because a test may have replaced them. */
 export const impureSources = (): ImpureSource[] => [
   ...clockSources(),
   ...lister('random')(Math, 'Math.*()', ['random']),
   ...randomSources(),
-  ...usageSources(),
   ...lister('effect')(globalThis, '*()', ['setTimeout', 'setInterval', 'fetch']),
 ];
 

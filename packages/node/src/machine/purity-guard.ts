@@ -25,7 +25,6 @@ let violation: Error | null = null;
 const fixes: Readonly<Record<Impurity, string>> = {
   clock: 'use the timestamp that apply receives',
   random: 'send the value in the command, or derive it from the position',
-  usage: 'read it in a query instead',
   effect: 'return an effect instead',
 };
 
