@@ -36,9 +36,9 @@ const pureCrypto = `
   timingSafeEqual verify`;
 const laterCrypto = 'argon2 checkPrime generateKey generateKeyPair generatePrime hkdf pbkdf2 scrypt subtle';
 const outsideCrypto =
+  'fips getCipherInfo getCiphers getCurves getFips getHashes getMacs secureHeapUsed setEngine setFips';
 /** Released machines may log these. */
 const processUsage = 'availableMemory cpuUsage memoryUsage resourceUsage threadCpuUsage';
-  'fips getCipherInfo getCiphers getCurves getFips getHashes getMacs secureHeapUsed setEngine setFips';
 /** `getRandomValues` calls that of `webcrypto`. */
 const mixedCrypto = 'DiffieHellmanGroup ECDH KeyObject Sign getRandomValues webcrypto';
 
