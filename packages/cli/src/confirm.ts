@@ -1,4 +1,4 @@
-import { closeSync, openSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { escapeControls } from '@kimberlite/base';
@@ -7,8 +7,20 @@ import type { Context } from './context.ts';
 /** How long a program such as `tee` gets to show the output so far, which belongs above the question. */
 const pipeLagMs = 250;
 
-/** Whether a terminal can answer. That depends only on stdin, because the output may go through a pipe to a log. */
-export const canAsk = (): boolean => process.stdin.isTTY === true;
+/** Whether the process is a background job, which a read of its terminal would stop. It is detected only on Linux. */
+function isInBackground(): boolean {
+  try {
+    const stat = readFileSync('/proc/self/stat', 'utf8');
+    // These fields follow the program's name: state, parent, process group, session, terminal, foreground group.
+    const [, , group, , , foreground] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    return Number(foreground) > 0 && foreground !== group;
+  } catch {
+    return false;
+  }
+}
+
+/** Whether a terminal can answer. The output does not matter, because it may go through a pipe to a log. */
+export const canAsk = (): boolean => process.stdin.isTTY === true && !isInBackground();
 
 /** Writes to the terminal itself, because a redirected stderr may never show the text. False if that fails. */
 function writeToTerminal(text: string): boolean {
@@ -25,9 +37,16 @@ function writeToTerminal(text: string): boolean {
   }
 }
 
-/** Asks a yes-or-no question on the terminal. Without a terminal, as in a script, it returns true. */
-export async function confirm({ terminal }: Context, question: string): Promise<boolean> {
-  if (!canAsk()) return true;
+/**
+ * Asks a yes-or-no question on the terminal. Without a terminal, as in a script, it returns true. A script that was
+ * started from a terminal may only redirect its output, so with stderr redirected, only a drastic action asks.
+ */
+export async function confirm(
+  { terminal }: Context,
+  question: string,
+  { isDrastic }: { readonly isDrastic: boolean },
+): Promise<boolean> {
+  if (!canAsk() || !(isDrastic || terminal.interactive)) return true;
   const prompt = `${question} [y/N] `;
   if (!terminal.interactive) await sleep(pipeLagMs);
   if (terminal.interactive || !writeToTerminal(prompt)) terminal.err(prompt);

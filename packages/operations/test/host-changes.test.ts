@@ -2,7 +2,9 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { archivers } from '../src/cluster/archivers.ts';
+import { copiedTo } from '../src/cluster/copied-files.ts';
 import { DraftDirectory } from '../src/cluster/draft.ts';
+import { controlOf } from '../src/cluster/host-control.ts';
 import { packages } from '../src/cluster/packages.ts';
 import { clearHost } from '../src/cluster/vacate.ts';
 import { type Host, layout } from '../src/hosts/index.ts';
@@ -46,12 +48,20 @@ describe.runIf(process.platform === 'linux')('on a host', () => {
     const { host, key } = hostWithArchiver(generatedNote);
     const [etc, warnings] = [join(key, '../../kimberlite'), []];
     mkdirSync(etc);
-    const written = ['node.yaml', 'node-3-key.pem', 'signing-key.pem', 'secrets.env', 'webhook.url', 'copied.pem'];
-    for (const name of [...written, 'own.pem', '../kimberlite-archiver/former.key']) writeFileSync(join(etc, name), '');
-    await clearHost(host, '/var/lib/kimberlite/node-0', { ...messages, warn: (text) => warnings.push(text) }, [
-      'copied.pem',
-    ]);
-    expect([readdirSync(etc), readdirSync(join(key, '..'))]).toEqual([['own.pem'], ['former.key']]);
+    const directory = new DraftDirectory(scratch());
+    const put = (folder: string, text: string, ...names: string[]): void => {
+      for (const name of names) writeFileSync(join(folder, name), text);
+    };
+    put(directory.path, 'original', 'copied.pem', 'acme-ca.pem', 'node-0-key.pem', 'node-1-key.pem', 'node-3-key.pem');
+    directory.retire('node', ['node-0-key.pem', 'node-3-key.pem']);
+    put(etc, 'before a renewal', 'node.yaml', 'secrets.env', 'copied.pem', 'node-0-key.pem');
+    put(etc, 'original', 'node-3-key.pem');
+    const own = ['acme-ca.pem', 'node-1-key.pem', 'node-9.pem', 'own.pem', 'webhook.url'];
+    put(etc, 'the only copy', ...own, '../kimberlite-archiver/former.key');
+    const config = { tlsCert: 'copied.pem', tlsKey: 'node-0-key.pem', webhookFile: 'webhook.url' };
+    const copied = await copiedTo(controlOf(host), directory, config);
+    await clearHost(host, '/var/lib/kimberlite/node-0', { ...messages, warn: (text) => warnings.push(text) }, copied);
+    expect([readdirSync(etc), readdirSync(join(key, '..'))]).toEqual([own, ['former.key']]);
     expect(warnings).toEqual([expect.stringMatching(/former\.key.*own\.pem/)]);
   });
 

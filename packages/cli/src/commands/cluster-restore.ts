@@ -31,7 +31,8 @@ async function restore(context: Context, flags: Flags): Promise<void> {
     until: targetOf(flags),
     env,
     messages: { info, warn: (text) => line(terminal.err, text) },
-    confirm: async (question) => flags.yes === true || confirm(context, question),
+    confirm: async (question) =>
+      flags.yes === true || confirm(context, question, { isDrastic: rehearse === undefined }),
   });
   if (flags.json === true)
     return printJson(context, {

@@ -74,7 +74,7 @@ async function up(context: Context, flags: Flags): Promise<void> {
     messages: { info, warn: (text) => line(terminal.err, text) },
     flags: specFlags(context, flags),
     requests: { ...flags, webhookFile: flags.webhookFile && resolve(context.directory, flags.webhookFile) },
-    confirm: async () => flags.yes === true || confirm(context, 'Apply this plan?'),
+    confirm: async (plan) => flags.yes === true || confirm(context, 'Apply this plan?', plan),
   });
   const { outcome, steps, remains, observation } = result;
   if (flags.json === true)

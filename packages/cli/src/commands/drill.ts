@@ -249,7 +249,8 @@ async function act(
 async function requireConsent(context: Context, { yes }: DrillFlags): Promise<void> {
   if (yes === true) return;
   if (!canAsk()) throw new UsageFailure('There is no terminal to ask on. Add --yes to start this drill.');
-  if (!(await confirm(context, 'Start the drill?'))) throw fail('Interrupted', 'The drill was not started.');
+  if (!(await confirm(context, 'Start the drill?', { isDrastic: true })))
+    throw fail('Interrupted', 'The drill was not started.');
 }
 
 /**

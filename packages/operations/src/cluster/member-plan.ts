@@ -59,10 +59,20 @@ function titleOf(change: Change): string {
   }
 }
 
+function isDrastic({ reached }: Observation, { type, node }: Change): boolean {
+  if (type !== 'join') return type !== 'promote';
+  // A host that joins has its data set aside, also that of a replica which it ran earlier.
+  return reached.some(
+    ({ replica, facts, config }) =>
+      replica === node.replica && (facts.hasData || dataDirOf(facts.config ?? config) !== dataDirOf(config)),
+  );
+}
+
 const stepOf = (session: Session, change: Change): Step => ({
   stage: 'members',
   title: titleOf(change),
   replans: true,
+  isDrastic: isDrastic(session.observation, change),
   apply: () => applyChange(session, change),
 });
 
@@ -76,7 +86,7 @@ function rebuildSteps(session: Session, wanted: string): readonly Step[] {
   const title = `${member.name}: stop the node and set its data aside`;
   return [
     // Use the early stage `create`, so that this runs before any step that would try to start the node.
-    { stage: 'create', title, replans: true, apply: () => rebuild(session, member) },
+    { stage: 'create', title, replans: true, isDrastic: true, apply: () => rebuild(session, member) },
     ...(['reset', 'join', 'promote'] as const).map((type) => stepOf(session, { type, node: member })),
   ];
 }

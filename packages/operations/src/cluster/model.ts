@@ -161,6 +161,8 @@ export interface Step {
   readonly isParallel?: boolean;
   /** Drops the rest of the plan after this step, to read the directory, observe and plan again. */
   readonly replans?: boolean;
+  /** Whether the step sets data aside, or rebuilds, removes or revives a node. */
+  readonly isDrastic?: boolean;
   readonly apply: (run: Run) => Promise<void>;
 }
 

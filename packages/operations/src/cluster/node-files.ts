@@ -68,7 +68,7 @@ function effectOf(before: ConfigValues | null, after: ConfigValues): Effect {
 }
 
 /** The certificates and keys that a node's configuration names, and that `up` copies because the directory has them. */
-export const copiedNames = (directory: Cluster['directory'], config: ConfigValues): readonly string[] =>
+export const copiedNames = (directory: Pick<Cluster['directory'], 'has'>, config: ConfigValues): readonly string[] =>
   configKeys
     .filter(({ key }) => keyDefinitions[key].isPath && !['dataDir', 'site', 'functions', 'machine'].includes(key))
     .flatMap(({ key }) => config[key] ?? [])

@@ -3,10 +3,11 @@ import { configName } from '../directory/cluster-directory.ts';
 import { pairName } from '../directory/credential-files.ts';
 import { type Host, layout } from '../hosts/index.ts';
 import { addressOf } from './addresses.ts';
+import { copiedTo } from './copied-files.ts';
 import type { DraftDirectory } from './draft.ts';
 import { type KnownHost, knownHostAt, lookoutDays, readKnownHosts, setKnownHost } from './known-hosts.ts';
 import type { NodeEntry, Step } from './model.ts';
-import { copiedNames, dataDirOf } from './node-files.ts';
+import { dataDirOf } from './node-files.ts';
 import type { Ports } from './ports.ts';
 import { recordName } from './record.ts';
 import type { Session } from './session.ts';
@@ -73,7 +74,7 @@ async function clear({ observer, observation, messages }: Session, { ssh, addres
     const untilMs = ports.nowMs() + leaveMsMax;
     while ((await control.serviceFacts(layout.node.unit)).isActive && ports.nowMs() < untilMs)
       await ports.pause(pollMs);
-    await clearHost(host, dataDirOf(config), messages, copiedNames(directory, config));
+    await clearHost(host, dataDirOf(config), messages, await copiedTo(control, directory, config));
   }
   setKnownHost(directory, address, null);
 }
@@ -110,6 +111,7 @@ export async function returnedHostSteps(session: Session): Promise<readonly Step
     .map((host) => ({
       stage: 'members',
       title: `${host.ssh}: this removed host is back; stop the services, delete the secrets, and keep the data`,
+      isDrastic: true,
       apply: () => clear(session, host),
     }));
 }

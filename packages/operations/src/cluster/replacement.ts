@@ -150,5 +150,6 @@ export async function revivalSteps(observation: Observation): Promise<readonly S
     }
     if (inBucket?.mark) await writeRestoreRecord('replaced', inBucket.location, inBucket.access, null);
   };
-  return [{ stage: 'software', title: `lift the mark that cluster ${mark.by} has replaced this one`, apply }];
+  const title = `lift the mark that cluster ${mark.by} has replaced this one`;
+  return [{ stage: 'software', title, isDrastic: true, apply }];
 }

@@ -9,8 +9,11 @@ import { readMarker } from './restore-marker.ts';
 import { allEnded, type Session, type SessionOptions, withSession } from './session.ts';
 
 export interface UpOptions extends SessionOptions {
-  /** Asks the operator whether to go ahead. It is called after the plan has been shown. */
-  readonly confirm: () => Promise<boolean>;
+  /**
+   * Asks the operator whether to go ahead. It is called after the plan has been shown. A drastic plan sets data aside,
+   * or rebuilds, removes or revives a node.
+   */
+  readonly confirm: (plan: { readonly isDrastic: boolean }) => Promise<boolean>;
 }
 
 export interface UpResult {
@@ -106,7 +109,9 @@ async function up(session: Session, options: UpOptions): Promise<UpResult> {
     const steps = plan.steps.map(({ title }) => title);
     return { outcome: 'planned', steps, remains: plan.remains, wasNew, observation: first };
   }
-  if (plan.steps.length > 0 && !(await options.confirm())) throw fail('Declined', 'Nothing was changed.');
+  // A host that is no longer listed counts even without a step, because a later plan of this run may remove it.
+  const isDrastic = first.departed.length > 0 || plan.steps.some((step) => step.isDrastic);
+  if (plan.steps.length > 0 && !(await options.confirm({ isDrastic }))) throw fail('Declined', 'Nothing was changed.');
   const steps: string[] = [];
   while (plan.steps.length > 0) {
     await apply(session, plan, steps);

@@ -1,14 +1,11 @@
 import { posix } from 'node:path';
 import { parseAddress } from '@kimberlite/node';
 import { canonicalHost } from '../directory/canonical-host.ts';
-import { fileNames, pairName } from '../directory/credential-files.ts';
 import { type Host, layout, runChecked, script } from '../hosts/index.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 import type { Messages } from '../messages.ts';
 import { archiverPaths, installerOf } from './archiver-files.ts';
 import { setDataAside } from './data-directory.ts';
-import { acmeCaName } from './https.ts';
-import { webhookName } from './webhook.ts';
 
 // Takes a node off its host. Each function can be repeated, and none deletes data.
 
@@ -41,14 +38,6 @@ export async function forgetNode(host: Host): Promise<void> {
   await runChecked(host, "remove the node's configuration", script(forget, node.configDirectory));
 }
 
-/** The names that `up` gives the files of any node, also of one that the host ran earlier. */
-const usualNames = [
-  ...Array.from({ length: 10 }, (_, replica) => replica)
-    .flatMap((replica) => [pairName(replica, 'node'), pairName(replica, 'peer')])
-    .flatMap((pair) => [`${pair}.pem`, `${pair}-key.pem`]),
-  ...[fileNames.ca, fileNames.authKeys, fileNames.signingKey, acmeCaName, webhookName],
-];
-
 /**
  * The files that `up` writes into the configuration directories of a host, except node.yaml. Any other
  * file there is the operator's, and may be the only copy.
@@ -56,7 +45,7 @@ const usualNames = [
 function writtenFiles(copied: readonly string[], hasArchiver: boolean): readonly string[] {
   const { dropIn: _dropIn, environment, ...others } = archiverPaths;
   return [
-    ...[...usualNames, ...copied].map((name) => posix.join(node.configDirectory, name)),
+    ...copied.map((name) => posix.join(node.configDirectory, name)),
     node.secrets,
     // The environment file is last, because it tells a repeated run who has set up the archiver.
     ...(hasArchiver ? [...Object.values(others), environment] : []),
@@ -72,7 +61,7 @@ done`;
 
 /**
  * Deletes the configuration and the secrets that `up` gave a host whose node is no longer a member. `copied` names the
- * operator's own certificates and keys that `up` copied there from the cluster's directory.
+ * certificates, keys and other files that `up` copied there from the cluster's directory.
  */
 export async function clearHost(
   host: Host,
