@@ -4,7 +4,7 @@ import { markHost } from '../src/cluster/replacement.ts';
 import { estimateState } from '../src/cluster/restore-checks.ts';
 import { defaultArchive } from '../src/cluster/restore-source.ts';
 import { withWorkingKey } from '../src/cluster/store-key.ts';
-import { created, three } from './cluster-up-fixture.ts';
+import { created, needsRestart, setUp, three } from './cluster-up-fixture.ts';
 import { configIn } from './fake-hosts.ts';
 
 const msAt = (hour: number): number => Date.UTC(2026, 0, 1, hour);
@@ -63,9 +63,26 @@ describe('the archive that a restore reads by default', () => {
   test('is that of the cluster which ran at the target', () => {
     expect([2, 5, 8].map((hour) => choice(line, 'a', at(hour)))).toEqual(['a', 'b', 'c']);
     const rehearsed = [archive('a', 0, 6), archive('r', 4, 8)];
-    expect([2, 5, 7].map((hour) => choice(rehearsed, 'a', at(hour)))).toEqual(['a', 'a', ask]);
+    expect([2, 5, 7].map((hour) => choice(rehearsed, 'a', at(hour)))).toEqual(['a', ask, ask]);
     const revived = [archive('a', 0, 9), archive('b', 4, 6)];
     expect([2, 5, 7].map((hour) => choice(revived, 'b', at(hour)))).toEqual(['a', 'b', ask]);
+  });
+
+  test('is not that of a replaced cluster whose hosts returned', () => {
+    const origin = { from: 'a', position: 2, atMs: msAt(2) };
+    const [a, b, c] = [
+      archive('a', 0, 6, replacedBy('b', 2)),
+      archive('b', 2, 7, { origin, ...replacedBy('c', 7) }),
+      archive('c', 8, 9),
+    ];
+    expect([1, 5].map((hour) => choice([a, b, c], 'c', at(hour)))).toEqual(['a', 'b']);
+    expect([2, 5].map((position) => choice([a, b, c], 'c', { type: 'position', position }))).toEqual(['a', ask]);
+    // Without the successor's archive, and without the mark.
+    expect([choice([a, c], 'c', at(5)), choice([archive('a', 0, 6), b, c], 'c', at(5))]).toEqual([ask, ask]);
+  });
+
+  test('is not that of an old copy of the directory at a time when its successor ran', () => {
+    expect([2, 5].map((hour) => choice(ranOn, 'a', at(hour)))).toEqual(['a', ask]);
   });
 
   test('is not guessed: each candidate is listed with its origin and last write', () => {
@@ -94,7 +111,11 @@ describe('a host that a restore has marked', () => {
     const replaced = [{ cluster: cluster ?? configIn(world.hosts['db-0'].files)['clusterId'], lastOp: 1 }];
     const mark = (name: string) =>
       markHost(ports, ports.host(name), 's3://backups', { by: 'b'.repeat(32), atMs: 0, replaced });
-    return { ...fixture, mark, revive: () => fixture.up({ ports, requests: { revive: true } }) };
+    return {
+      ...fixture,
+      mark,
+      revive: (options = {}) => fixture.up({ ports, requests: { revive: true }, ...options }),
+    };
   }
 
   test('stops, and keeps `up` from starting any node until the cluster is revived', async () => {
@@ -104,6 +125,19 @@ describe('a host that a restore has marked', () => {
     expect([world.actions, three.map((name) => world.hosts[name].process)]).toEqual([[], [null, null, null]]);
     expect([await revive(), await up()]).toEqual(['changed', 'unchanged']);
     expect(inForce('replica')).toEqual(['0', '1', '2']);
+  });
+
+  test('is revived by a drastic plan, as a rebuild is and a creation or a restart is not', async () => {
+    const asked: boolean[] = [];
+    const confirm = async (plan) => asked.push(plan?.isDrastic) === 0;
+    await setUp().up({ confirm });
+    const { up, edit, mark, revive } = await marked();
+    edit(needsRestart);
+    await up({ confirm });
+    await up({ confirm, requests: { rebuild: 'db-0' } });
+    for (const name of three) await mark(name);
+    await revive({ confirm });
+    expect(asked).toEqual([false, false, true, true]);
   });
 
   test('is not revived from an outdated copy of the directory', async () => {

@@ -1,10 +1,17 @@
-import { expect, test, vi } from 'vitest';
+import { fail } from '@kimberlite/tooling';
+import { describe, expect, test, vi } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
 import { DraftDirectory } from '../src/cluster/draft.ts';
+import { findSource } from '../src/cluster/restore-bucket.ts';
 import { planReplacement, successionOf } from '../src/cluster/restore-plan.ts';
 
-const findArchive = vi.hoisted(() => vi.fn());
-vi.mock('@kimberlite/backup', async (original) => ({ ...(await original<object>()), findArchive }));
+const { findArchive, clustersBelow } = vi.hoisted(() => ({ findArchive: vi.fn(), clustersBelow: vi.fn() }));
+vi.mock('@kimberlite/backup', async (original) => ({
+  ...(await original<object>()),
+  findArchive,
+  clustersBelow,
+  readRestoreRecord: async () => null,
+}));
 
 /** The clusters that a restore from `from` marks, while the archivers of those in `live` keep renewing their leases. */
 async function marked({ line = ['own'], from = 'own', live = [], answers = false, abandoned = undefined }) {
@@ -27,6 +34,8 @@ async function marked({ line = ['own'], from = 'own', live = [], answers = false
     archive: archive(from),
     newest: archive(from),
     known: ['earlier', 'own', 'next'].map(archive),
+    unreadable: [],
+    later: [],
     line,
   };
   const plan = await planReplacement(setting, { source, targets: [], answers, abandoned });
@@ -53,4 +62,54 @@ test.each([
 
 test.each([false, true])('a restore refuses an archive that is still written (a node answers: %s)', async (answers) => {
   await expect(marked({ live: ['own'], answers })).rejects.toThrow('an archiver writes to own');
+});
+
+describe('in a bucket without records', () => {
+  const to = 's3://backups/app';
+  const clusters = ['earlier', 'own', 'next'];
+
+  /** Plans a restore from the directory of `own`. The archives in `broken` cannot be read, and 'list' is the listing. */
+  async function planned({ from = undefined, live = [], broken = [], answers = false }) {
+    let beat = 0;
+    const failIfBroken = (name: string): void => {
+      if (broken.includes(name)) throw fail('BackupDamaged', `${name} is damaged.`);
+    };
+    clustersBelow.mockImplementation(async () => failIfBroken('list') ?? clusters);
+    findArchive.mockImplementation(async (location) => {
+      const cluster = location.split('/').at(-1);
+      failIfBroken(cluster);
+      const firstPosition = 10 * clusters.indexOf(cluster);
+      const ranges = [{ lastOp: 7, firstPosition, lastPosition: firstPosition + 9 }];
+      return { cluster, location, ranges, pulse: live.includes(cluster) ? `${beat}` : null };
+    });
+    const warnings: string[] = [];
+    const messages = { warn: (text: string) => warnings.push(text) };
+    const options = { from: from && `${to}/${from}`, until: { type: 'position', position: 15 }, setAside: answers };
+    const source = await findSource({ clusterId: 'own', messages }, { to }, messages, options);
+    const directory = new DraftDirectory(directoryForTest());
+    const setting = { options, directory, spec: { hosts: [] }, ports: { pause: async () => void beat++ }, messages };
+    const { replaced } = await planReplacement(setting, { source, targets: [], answers, abandoned: undefined });
+    return { replaced, warnings: warnings.join('\n') };
+  }
+
+  test('a later cluster that runs stops a restore, unless that names its archive', async () => {
+    expect(await planned({})).toEqual({ replaced: ['own'], warnings: '' });
+    await expect(planned({ live: ['next'] })).rejects.toThrow(`still running: an archiver writes to ${to}/next`);
+    expect(await planned({ live: ['next'], from: 'own' })).toEqual({
+      replaced: ['own'],
+      warnings: expect.stringContaining(`an archiver writes to ${to}/next`),
+    });
+  });
+
+  test.each(['list', 'next', 'own'])('a running cluster is not marked if reading %s fails', async (name) => {
+    const { replaced, warnings } = await planned({ from: 'earlier', live: ['own'], broken: [name] });
+    expect([replaced, warnings]).toEqual([[], expect.stringContaining(`${name} is damaged`)]);
+  });
+
+  test.each([
+    ['whose lease has ended', { broken: ['list'] }],
+    ['that the restore stops', { broken: ['own'], answers: true }],
+  ])('a cluster %s is marked despite such a failure', async (_, scenario) => {
+    expect((await planned({ from: 'earlier', ...scenario })).replaced).toEqual(['own']);
+  });
 });

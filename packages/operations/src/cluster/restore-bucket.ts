@@ -56,6 +56,9 @@ async function withRecords(archive: FoundArchive, access: StoreAccess): Promise<
   };
 }
 
+/** Whether an error only shows that an archive belongs to a cluster with another backup key, or with none. */
+const isForeign = (error: unknown): boolean => ['WrongKey', 'NotEncrypted'].includes(reportOf(error).code);
+
 /** The archives below `to` that the directory's backup key decrypts. There is at least one. */
 async function archivesBelow(to: string, clusterId: string, access: StoreAccess): Promise<readonly KnownArchive[]> {
   const archives: KnownArchive[] = [];
@@ -65,13 +68,47 @@ async function archivesBelow(to: string, clusterId: string, access: StoreAccess)
       const archive = await findArchive(archiveLocation(to, id), access);
       if (archive !== null) archives.push(await withRecords(archive, access));
     } catch (error) {
-      if (id === clusterId || !['WrongKey', 'NotEncrypted'].includes(reportOf(error).code)) throw error;
+      if (id === clusterId || !isForeign(error)) throw error;
       wrongKey = error;
     }
   }
   if (archives.length > 0) return archives;
   const fix = 'Check `backup` in cluster.yaml, or name another archive with --from.';
   throw wrongKey ?? fail('NoSuchBackup', `${to} holds no archive of this cluster.`, fix);
+}
+
+/**
+ * Like `archivesBelow`, for a restore that names its archive. That needs no other, and damage to the others may be why
+ * it was named, so an error costs only the archive that it concerns.
+ */
+async function readableBelow(
+  to: string,
+  clusterId: string,
+  access: StoreAccess,
+): Promise<Pick<Source, 'known' | 'unreadable'>> {
+  const warn = (location: string, error: unknown): void => {
+    if (!(error instanceof CliFailure)) throw error;
+    access.warn(`cannot check whether a cluster still writes to ${location}. ${error.message.split('\n')[0]}`);
+  };
+  const listed = await clustersBelow(to, access).catch((error: unknown) => void warn(to, error));
+  const ids = new Set([clusterId, ...(listed ?? [])]);
+  const known: KnownArchive[] = [];
+  const unreadable: string[] = [];
+  for (const id of ids) {
+    const location = archiveLocation(to, id);
+    try {
+      const found = await findArchive(location, access);
+      if (found === null) continue;
+      const archive = await withRecords(found, access);
+      known.push(archive);
+      // The loop visits a recorded successor too, which a failed listing has missed.
+      if (archive.replaced !== null) ids.add(archive.replaced.by);
+    } catch (error) {
+      if (id === clusterId || !isForeign(error)) warn(location, error);
+      unreadable.push(id);
+    }
+  }
+  return { known, unreadable };
 }
 
 async function namedArchive(url: string, access: StoreAccess): Promise<FoundArchive> {
@@ -88,8 +125,12 @@ export interface Source {
   readonly newest: FoundArchive;
   /** The archives below `backup.to`. */
   readonly known: readonly KnownArchive[];
+  /** The clusters whose archives there cannot be read, so that their leases are unknown. */
+  readonly unreadable: readonly string[];
   /** The clusters that the directory stands for: its own, and those that have continued it. */
   readonly line: readonly string[];
+  /** The archives of clusters that began after its recorded line. Each is an unrecorded successor, or a copy. */
+  readonly later: readonly KnownArchive[];
 }
 
 export async function findSource(
@@ -99,11 +140,10 @@ export async function findSource(
   { from, until }: { readonly from?: string | undefined; readonly until?: Until },
 ): Promise<Source> {
   const named = from === undefined ? undefined : await namedArchive(from, access);
-  // A named archive needs no other, and damage to the others may be why it was named.
-  const known = await archivesBelow(to, clusterId, access).catch((error: unknown) => {
-    if (named === undefined || !(error instanceof CliFailure)) throw error;
-    return [];
-  });
+  const { known, unreadable } =
+    named === undefined
+      ? { known: await archivesBelow(to, clusterId, access), unreadable: [] }
+      : await readableBelow(to, clusterId, access);
   const archive = named ?? defaultArchive(known, clusterId, until);
   const own = known.find(({ cluster }) => cluster === clusterId);
   const line = named !== undefined && own === undefined ? [] : lineOf(known, clusterId);
@@ -119,5 +159,7 @@ export async function findSource(
       `warning: this copy of the directory is out of date. A restore has replaced its cluster, and cluster ${head?.cluster} ran last.`,
     );
   const clusters = [...line, ...known.filter(isSuccessor)].map(({ cluster }) => cluster);
-  return { access, archive, newest: named ?? head ?? archive, known, line: [...new Set([clusterId, ...clusters])] };
+  const later = known.filter((each) => isLater(each, head ?? archive));
+  const newest = named ?? head ?? archive;
+  return { access, archive, newest, known, unreadable, later, line: [...new Set([clusterId, ...clusters])] };
 }

@@ -32,7 +32,11 @@ export interface RestorePlan {
 }
 
 interface Setting {
-  readonly options: { readonly until?: Until; readonly setAside?: boolean | undefined };
+  readonly options: {
+    readonly from?: string | undefined;
+    readonly until?: Until;
+    readonly setAside?: boolean | undefined;
+  };
   readonly directory: DraftDirectory;
   readonly home: DraftDirectory;
   readonly spec: ClusterSpec;
@@ -47,7 +51,7 @@ export async function planReplacement(
   { options, directory, spec, ports, messages }: Setting,
   { source, targets, answers, abandoned }: Findings,
 ): Promise<RestorePlan> {
-  const { access, archive, newest, known } = source;
+  const { access, archive, newest, known, unreadable } = source;
   const line = [...source.line, ...(abandoned?.replaced.map(({ cluster }) => cluster) ?? [])];
   checks.refuseForeignHosts(targets, [...line, archive.cluster, ...known.map(({ cluster }) => cluster)]);
   if (options.setAside !== true) checks.refuseOccupiedHosts(targets, answers);
@@ -55,18 +59,46 @@ export async function planReplacement(
   const plan = { source, targets, answers, isRunning };
 
   const onTargets = targets.flatMap(({ facts }) => facts.config?.['clusterId'] ?? []);
-  const replaced = [...new Set([...line, ...onTargets])];
-  // Watch the archives of the clusters that this restore cannot stop.
   const stopped = [
     ...(answers ? line : []),
     ...targets.flatMap((each) => (each.isRunning && each.facts.config?.['clusterId']) || []),
   ];
+  const meant = [...new Set([...line, ...onTargets].map(String))];
+  const unchecked = meant.filter((cluster) => unreadable.includes(cluster) && !stopped.includes(cluster));
+  for (const cluster of unchecked)
+    messages.warn(`warning: cluster ${cluster} may still run, so it is not marked as replaced. Keep its hosts off.`);
+  const replaced = meant.filter((cluster) => !unchecked.includes(cluster));
+  // Watch the archives of the clusters that this restore cannot stop.
   const watched = known.filter(({ cluster }) => replaced.includes(cluster) && !stopped.includes(cluster));
-  if ([...watched, ...(isRunning ? [] : [newest])].some(({ pulse }) => pulse !== null)) await ports.pause(silenceMs);
+  const later = source.later.filter(({ cluster }) => !replaced.includes(cluster) && !stopped.includes(cluster));
+  if ([...watched, ...later, ...(isRunning ? [] : [newest])].some(({ pulse }) => pulse !== null))
+    await ports.pause(silenceMs);
   if (!isRunning) await checks.refuseWrittenArchive(newest, access);
+  await checkLater(later, source, { options, messages });
   if (await sparesAny(watched, access, messages))
     return { replaced: [], formerHosts: answers ? formerHostsOf(directory, spec, abandoned) : [], ...plan };
   return { replaced, formerHosts: formerHostsOf(directory, spec, abandoned), ...plan };
+}
+
+/**
+ * Throws if a later cluster still runs, because it may be the one in use. It may also be a copy, which must not block a
+ * restore, so with `--from` this only warns.
+ */
+async function checkLater(
+  later: readonly FoundArchive[],
+  { access, archive }: Source,
+  { options, messages }: Pick<Setting, 'options' | 'messages'>,
+): Promise<void> {
+  for (const each of later) {
+    if (!(await checks.isWritten(each, access))) continue;
+    const sign = `an archiver writes to ${each.location}, the archive of a later cluster`;
+    if (options.from === undefined)
+      throw checks.stillRunning(
+        sign,
+        `Stop that cluster, or use its copy of the directory. If it is only a rehearsal, add --from ${archive.location}.`,
+      );
+    messages.warn(`warning: ${sign}. This restore neither stops nor replaces that cluster. Both will take writes.`);
+  }
 }
 
 /** Whether an archiver has written to one of these archives. Its cluster is then in use, and must not be marked. */

@@ -12,7 +12,7 @@ export interface KnownArchive extends FoundArchive {
   readonly replaced: RestoreRecords['replaced'] | null;
 }
 
-type Ranged = Pick<FoundArchive, 'ranges'>;
+type Ranged = Pick<FoundArchive, 'ranges'> & Partial<Pick<KnownArchive, 'replaced'>>;
 
 export const endOf = ({ ranges }: Ranged): string => ranges.at(-1)?.to ?? '';
 
@@ -37,7 +37,8 @@ const startMsOf = (archive: KnownArchive): number => archive.origin?.atMs ?? las
 
 /**
  * Picks the archive that covers `until`, the time or position to restore, or the newest archive if `until` is not
- * given. If none covers it, returns the nearest archive, so that the error can say what is available.
+ * given. If none covers it, returns the nearest archive, so that the error can say what is available. A replaced
+ * cluster covers no time after its replacement, even if its hosts returned.
  */
 export function chooseArchive<Archive extends Ranged>(archives: readonly Archive[], until: Until): Archive {
   const oldestFirst = archives.toSorted((a, b) => lastPositionOf(a) - lastPositionOf(b));
@@ -46,7 +47,8 @@ export function chooseArchive<Archive extends Ranged>(archives: readonly Archive
   const spanOf = (archive: Archive): readonly [number, number] => {
     const { firstPosition = 0, from = null } = archive.ranges[0] ?? {};
     if (until.type === 'position') return [firstPosition, lastPositionOf(archive)];
-    return [from === null ? 0 : Date.parse(from), Date.parse(endOf(archive))];
+    const endMs = Math.min(Date.parse(endOf(archive)), archive.replaced?.atMs ?? Infinity);
+    return [from === null ? 0 : Date.parse(from), endMs];
   };
   const begun = oldestFirst.filter((archive) => spanOf(archive)[0] <= target);
   // Prefer the oldest archive that covers the target. A restored cluster's archive can begin at the point that it was
@@ -109,9 +111,24 @@ function ambiguous(archives: readonly KnownArchive[], clusterId: string): Error 
   );
 }
 
+/** Whether the cluster may have reached the target only after a restore had replaced it. */
+function mayFollowReplacement(
+  archive: KnownArchive,
+  archives: readonly KnownArchive[],
+  until: NonNullable<Until>,
+): boolean {
+  const { cluster, replaced } = archive;
+  if (replaced === null || !ranOn(archive)) return false;
+  if (until.type === 'timestamp') return until.timestamp / 1000 > replaced.atMs;
+  // The mark has no position, but the one from which the successor began certainly precedes the mark.
+  const origin = archives.find((each) => each.cluster === replaced.by)?.origin;
+  return origin?.from !== cluster || until.position > origin.position;
+}
+
 /**
  * The archive that a restore reads without `--from`. Throws if another may be meant: that of a later cluster which is
- * not recorded as the successor, or that of an earlier one which was written to last.
+ * not recorded as the successor, or that of an earlier one which was written to last. With a target, it throws if
+ * another cluster may have been the one in use at that point.
  */
 export function defaultArchive(archives: readonly KnownArchive[], clusterId: string, until: Until): KnownArchive {
   const line = lineOf(archives, clusterId);
@@ -124,9 +141,15 @@ export function defaultArchive(archives: readonly KnownArchive[], clusterId: str
     return head;
   }
   const atMs = until.type === 'timestamp' ? Math.floor(until.timestamp / 1000) : undefined;
-  if (atMs !== undefined && startMsOf(head) <= atMs && atMs <= Date.parse(endOf(head))) return head;
-  const chosen = chooseArchive(archives, until);
-  const precedesHead = atMs !== undefined && atMs < startMsOf(head) && !isLater(chosen, head);
-  if (isRival(chosen) && !precedesHead) throw ambiguous(archives, clusterId);
+  const hadBegun = (archive: KnownArchive): boolean => atMs !== undefined && startMsOf(archive) <= atMs;
+  const isInHead = atMs !== undefined && hadBegun(head) && atMs <= Date.parse(endOf(head));
+  const chosen = isInHead ? head : chooseArchive(archives, until);
+  const precedesHead = atMs !== undefined && !hadBegun(head) && !isLater(chosen, head);
+  if (
+    (isRival(chosen) && !precedesHead) ||
+    archives.some((other) => isLater(other, chosen) && hadBegun(other)) ||
+    (chosen !== head && mayFollowReplacement(chosen, archives, until))
+  )
+    throw ambiguous(archives, clusterId);
   return chosen;
 }
