@@ -19,8 +19,12 @@ function isInBackground(): boolean {
   }
 }
 
-/** Whether a terminal can answer. The output does not matter, because it may go through a pipe to a log. */
-export const canAsk = (): boolean => process.stdin.isTTY === true && !isInBackground();
+/**
+ * Whether a terminal can answer, although the output may go through a pipe to a log. A background job counts as a script
+ * only if stderr is redirected. Otherwise the operator sees the question, and the job waits for the answer.
+ */
+export const canAsk = ({ terminal }: Context): boolean =>
+  process.stdin.isTTY === true && (terminal.interactive || !isInBackground());
 
 /** Writes to the terminal itself, because a redirected stderr may never show the text. False if that fails. */
 function writeToTerminal(text: string): boolean {
@@ -42,11 +46,12 @@ function writeToTerminal(text: string): boolean {
  * started from a terminal may only redirect its output, so with stderr redirected, only a drastic action asks.
  */
 export async function confirm(
-  { terminal }: Context,
+  context: Context,
   question: string,
   { isDrastic }: { readonly isDrastic: boolean },
 ): Promise<boolean> {
-  if (!canAsk() || !(isDrastic || terminal.interactive)) return true;
+  const { terminal } = context;
+  if (!canAsk(context) || !(isDrastic || terminal.interactive)) return true;
   const prompt = `${question} [y/N] `;
   if (!terminal.interactive) await sleep(pipeLagMs);
   if (terminal.interactive || !writeToTerminal(prompt)) terminal.err(prompt);

@@ -18,7 +18,12 @@ test.each([
   ['does not ask with stderr redirected', { interactive: false }, false],
   ['asks about a drastic action with stderr redirected', { interactive: false, isDrastic: true }, true],
   ['asks on a terminal that does not control it', { foreground: -1 }, true],
-  ['does not ask in a background job', { foreground: 8, interactive: false, isDrastic: true }, false],
+  ['asks in a background job whose stderr is the terminal', { foreground: 8 }, true],
+  [
+    'does not ask in a background job with stderr redirected',
+    { foreground: 8, interactive: false, isDrastic: true },
+    false,
+  ],
   ['does not ask without a terminal', { isTTY: false, isDrastic: true }, false],
 ])('a command %s', async (_, scenario, asks) => {
   const { isTTY, interactive, foreground, isDrastic } = { ...onTerminal, ...scenario };

@@ -248,7 +248,7 @@ async function act(
  */
 async function requireConsent(context: Context, { yes }: DrillFlags): Promise<void> {
   if (yes === true) return;
-  if (!canAsk()) throw new UsageFailure('There is no terminal to ask on. Add --yes to start this drill.');
+  if (!canAsk(context)) throw new UsageFailure('There is no terminal to ask on. Add --yes to start this drill.');
   if (!(await confirm(context, 'Start the drill?', { isDrastic: true })))
     throw fail('Interrupted', 'The drill was not started.');
 }
