@@ -15,7 +15,7 @@ it('a stop whose started actions and handover have used up their time does not w
     urls: () => ({}),
     members: () => [0, 1, 2],
     failed: new Promise(() => {}),
-    host: stub({ actions: stub({ unfinished: 1 }) }),
+    host: stub({ actions: stub({ unfinished: 1 }), checkpointBeforeStop: () => ({ isPending: false }) }),
     appActions: stub({ stop: stopActions }),
   });
   await run(node).stop();
