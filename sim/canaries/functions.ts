@@ -204,7 +204,7 @@ export const inFunctions: readonly Canary[] = [
     ...plain,
     id: '86.3',
     name: 'a failed timer loses its work',
-    patches: [kernel('changesNotes && packed !== null', 'false')],
+    patches: [kernel('changesNotes && !dropsWork', 'false')],
     caughtBy: { kind: 'timers', message: 'is not kept' },
     world: withWorkload({ deliveryRate: 0.5 }),
   },

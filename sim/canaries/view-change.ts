@@ -106,7 +106,11 @@ export const viewChange: readonly Canary[] = [
     id: '14',
     name: 'prepare_ok goes to the primary that made the prepare, in its view',
     patches: [
-      vsr('send(r, primaryOf(r, r.view), {', 'send(r, primaryOf(r, r.wal.entries.get(op)?.header?.view ?? r.view), {'),
+      vsr(
+        'send(r, primaryOf(r, r.view), {',
+        'send(r, primaryOf(r, r.wal.entries.get(op)?.header?.view ?? r.view), {',
+        'prepare-ok',
+      ),
       vsr(
         'view: toView(r.view),\n        op: toOp(op)',
         'view: toView(r.wal.entries.get(op)?.header?.view ?? r.view),\n        op: toOp(op)',
