@@ -45,7 +45,7 @@ groups:
           summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz"
           runbook_url: deploy/runbook.md#a-replica-is-behind
       - alert: KimberliteWarning
-        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|public-certificate-.+|.+-reload-failed|provider-keys-.+|timers-retrying|timers-failed|old-copy|log-conflict|protocol-held"} == 1
+        expr: kimberlite_warning{code!~"archiver?-.+|certificate-expiring|public-certificate-.+|.+-reload-failed|provider-keys-.+|timers-retrying|timers-failed|old-copy|log-conflict|protocol-held|cluster-replaced"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
