@@ -45,6 +45,28 @@ importers:
         specifier: ^4.1.0
         version: 4.1.12(@opentelemetry/api@1.10.0)(@types/node@20.19.43)(esbuild@0.28.2)(yaml@2.9.1)
 
+  packages/adapter:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/vsr':
+        specifier: workspace:*
+        version: link:../vsr
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
+    devDependencies:
+      msgpackr:
+        specifier: ^2.1.3
+        version: 2.1.3
+
   packages/auth:
     dependencies:
       '@kimberlite/base':
@@ -77,6 +99,9 @@ importers:
       '@aws-sdk/credential-provider-web-identity':
         specifier: ^3.973.2
         version: 3.973.2
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
@@ -293,6 +318,9 @@ importers:
 
   packages/functions:
     dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
@@ -330,6 +358,9 @@ importers:
 
   packages/host:
     dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
@@ -393,6 +424,9 @@ importers:
 
   packages/machine:
     dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
@@ -411,6 +445,9 @@ importers:
 
   packages/node:
     dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
       '@kimberlite/auth':
         specifier: workspace:*
         version: link:../auth
@@ -556,6 +593,9 @@ importers:
 
   packages/replay:
     dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
@@ -619,6 +659,9 @@ importers:
 
   packages/wire:
     dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
@@ -640,6 +683,9 @@ importers:
 
   sim:
     dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../packages/adapter
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../packages/base
@@ -692,6 +738,9 @@ importers:
       '@hono/node-server':
         specifier: ^1.19.20
         version: 1.19.20(hono@4.13.28)
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../packages/adapter
       '@kimberlite/auth':
         specifier: workspace:*
         version: link:../packages/auth

@@ -11,6 +11,8 @@ publicHoistPattern:
   - '@kimberlite/functions'
   - '@kimberlite/machine'
   - '@kimberlite/testing'
+# wire's entry point re-exports the adapter's released names.
+ignoreWorkspaceCycles: true
 engineStrict: true
 autoInstallPeers: false
 allowBuilds:

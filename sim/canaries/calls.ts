@@ -1,4 +1,4 @@
-import { type Canary, client, functions, kernel, ordinary, plain, vsr, wire } from './canary.ts';
+import { adapter, type Canary, client, functions, kernel, ordinary, plain, vsr } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 import { projectsWorld } from './relations.ts';
 
@@ -25,7 +25,7 @@ export const calls: readonly Canary[] = [
     id: '87.2',
     name: 'a mutation that conflicts does not halt its request',
     patches: [
-      wire(
+      adapter(
         "(outcome.error.code === 'Conflict' || isCrowdedOut(outcome.error))",
         'isCrowdedOut(outcome.error)',
         'function isHalting(',

@@ -1,4 +1,4 @@
-import { type Canary, functions, kernel, plain, rareSeedsMax, sim, vsr, wire } from './canary.ts';
+import { adapter, type Canary, functions, kernel, plain, rareSeedsMax, sim, vsr } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 
 // Transactions that read, and functions (pitfalls 77 to 79, and 86). The workload of programs finds these.
@@ -111,7 +111,7 @@ export const inFunctions: readonly Canary[] = [
     ...inPrograms,
     id: '78.3',
     name: "the primary never runs a timer's mutation",
-    patches: [wire('hasDueCall(state, timestampUs)', 'false')],
+    patches: [adapter('hasDueCall(state, timestampUs)', 'false')],
     caughtBy: { kind: 'liveness', message: 'has waited' },
   },
   {
@@ -153,7 +153,7 @@ export const inFunctions: readonly Canary[] = [
     id: '79.4',
     name: 'a fork outlives a failed guard: the primary commits the records of a run that its backups reject',
     patches: [
-      wire('this.forks?.discard();', ''),
+      adapter('this.forks?.discard();', ''),
       kernel('const own = this.sealed?.get(run.position);', 'const own = (run.own = this.sealed?.get(run.position));'),
       kernel('if (!isCurrent(draft, tenantId, run))', 'if (!run.own && !isCurrent(draft, tenantId, run))'),
     ],

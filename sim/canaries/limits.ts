@@ -1,4 +1,4 @@
-import { type Canary, faults, kernel, plain, vsr, wire } from './canary.ts';
+import { adapter, type Canary, faults, kernel, plain, vsr } from './canary.ts';
 
 // The rule of a full idempotency window, and the bound on replay.
 
@@ -39,7 +39,7 @@ export const limits: readonly Canary[] = [
     ...withCostlyReplay,
     id: '109.2',
     name: "a request's work depends on whether the replica has admitted it",
-    patches: [wire('replayUs: replayUsOf(', 'replayUs: (admitted === undefined ? 1 : 0) + replayUsOf(')],
+    patches: [adapter('replayUs: replayUsOf(', 'replayUs: (admitted === undefined ? 1 : 0) + replayUsOf(')],
     caughtBy: { kind: 'replay-bound', message: 'counts' },
   },
 ];

@@ -1,3 +1,4 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import {
   assert,
   checksum,
@@ -34,7 +35,6 @@ import {
 import {
   type ClientMessage,
   createCodec,
-  createKernelStateMachine,
   encodeCommands,
   encodeQuery,
   encodeQueryAnswer,

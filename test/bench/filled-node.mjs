@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { protocolVersion } from '@kimberlite/base';
 import { applyBatch, initialState, validate } from '@kimberlite/kernel';
 import { formatRestored, loadConfig, nodeHasher } from '@kimberlite/node';
 import { createReplay } from '@kimberlite/vsr';
-import { createKernelStateMachine } from '@kimberlite/wire';
 
 const batchSize = 512;
 

@@ -14,23 +14,38 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
   kernel: { path: 'packages/kernel', may: ['base', 'language'], pure: true },
   vsr: { path: 'packages/vsr', may: ['base'], pure: true },
   log: { path: 'packages/log', may: ['base'], pure: true },
-  wire: { path: 'packages/wire', may: ['base', 'language', 'kernel', 'vsr'], pure: true },
-  host: { path: 'packages/host', may: ['base', 'vsr', 'log', 'wire'], pure: true },
-  machine: { path: 'packages/machine', may: ['base', 'kernel', 'vsr', 'wire'], pure: true },
-  replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire'], pure: true },
+  // adapter: only in the entry point, which keeps the names that releases exported.
+  wire: { path: 'packages/wire', may: ['base', 'language', 'kernel', 'vsr', 'adapter'], pure: true },
+  adapter: { path: 'packages/adapter', may: ['base', 'kernel', 'vsr', 'wire'], pure: true },
+  host: { path: 'packages/host', may: ['base', 'vsr', 'log', 'wire', 'adapter'], pure: true },
+  machine: { path: 'packages/machine', may: ['base', 'kernel', 'vsr', 'wire', 'adapter'], pure: true },
+  replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire', 'adapter'], pure: true },
   auth: { path: 'packages/auth', may: ['base'], pure: false },
   client: { path: 'packages/client', may: ['base', 'language', 'wire', 'machine'], pure: false },
-  functions: { path: 'packages/functions', may: ['base', 'kernel', 'vsr', 'wire', 'client'], pure: false },
+  functions: { path: 'packages/functions', may: ['base', 'kernel', 'vsr', 'wire', 'adapter', 'client'], pure: false },
   'better-auth': { path: 'packages/better-auth', may: ['functions'], pure: false },
   tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'auth', 'client'], pure: false },
   sim: {
     path: 'sim',
-    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client', 'functions', 'tooling'],
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'adapter', 'host', 'machine', 'client', 'functions', 'tooling'],
     pure: false,
   },
   node: {
     path: 'packages/node',
-    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'replay', 'auth', 'client', 'functions'],
+    may: [
+      'base',
+      'kernel',
+      'vsr',
+      'log',
+      'wire',
+      'adapter',
+      'host',
+      'machine',
+      'replay',
+      'auth',
+      'client',
+      'functions',
+    ],
     pure: false,
   },
   testing: { path: 'packages/testing', may: ['base', 'machine', 'auth', 'client', 'functions', 'node'], pure: false },
@@ -48,7 +63,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
   },
   backup: {
     path: 'packages/backup',
-    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'machine', 'replay', 'tooling', 'node'],
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'adapter', 'machine', 'replay', 'tooling', 'node'],
     pure: false,
   },
   operations: {
@@ -86,6 +101,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
 const pureLibraries: Record<string, readonly string[]> = {
   kernel: ['sorted-btree'],
   wire: ['msgpackr', 'zod'],
+  adapter: ['zod'],
   machine: ['zod'],
 };
 
@@ -134,9 +150,11 @@ describe.each(Object.entries(packages))('%s', (name, pkg) => {
 
   it('references only allowed packages, including every one that it declares', () => {
     const config = JSON.parse(text(join(pkg.path, 'tsconfig.json'))) as { references?: { path: string }[] };
-    const referenced = (config.references ?? []).map((reference) => join(pkg.path, reference.path));
+    const referenced = (config.references ?? []).map(({ path }) =>
+      join(pkg.path, path.replace(/\/tsconfig\.\w+\.json$/, '')),
+    );
     const allowed = pkg.may.map((other) => packages[other]?.path);
-    const own = (path: string): boolean => path.startsWith(`${pkg.path}/`);
+    const own = (path: string): boolean => path === pkg.path;
     expect(referenced.filter((path) => !allowed.includes(path) && !own(path))).toEqual([]);
     for (const dependency of Object.keys(manifest(pkg.path).dependencies ?? {})) {
       const other = workspaceName(dependency);
@@ -178,6 +196,28 @@ describe.each(Object.entries(packages))('%s', (name, pkg) => {
   it('has no reference that would pull node types into the program', () => {
     const pulls = files.filter((file) => /^\s*\/\/\/\s*<reference|@ts-(ignore|expect-error|nocheck)/m.test(text(file)));
     expect(pulls).toEqual([]);
+  });
+});
+
+describe("wire and the kernel's adapter", () => {
+  const entry = 'packages/wire/src/index.ts';
+  const namesFrom = (file: string, specifier: string): string[] =>
+    [...text(file).matchAll(/\{([^{}]*)\} from '([^']+)'/g)].flatMap(([, names = '', from]) =>
+      from === specifier ? (names.match(/\b(?!type\b)\w+/g) ?? []) : [],
+    );
+
+  it("meet only in wire's entry point, which the adapter does not import", () => {
+    const importers = (path: string, specifier: string): string[] =>
+      sourceFiles(path).filter((file) => imports(file).includes(specifier));
+    expect(importers('packages/wire/src', '@kimberlite/adapter')).toEqual([entry]);
+    expect(importers('packages/adapter/src', '@kimberlite/wire')).toEqual([]);
+  });
+
+  it("leave no package that imports the adapter's names from wire", () => {
+    const kept = namesFrom(entry, '@kimberlite/adapter');
+    expect(kept).toContain('createKernelStateMachine');
+    const files = Object.values(packages).flatMap(({ path }) => sourceFiles(join(path, 'src')));
+    expect(files.filter((file) => namesFrom(file, '@kimberlite/wire').some((name) => kept.includes(name)))).toEqual([]);
   });
 });
 

@@ -8,6 +8,7 @@ import { packageDirectory, type SourceFile, sourceFilesOf } from '../support/sou
  * How many dependencies of one folder on another are part of a circle, in each package. A count may only be lowered.
  */
 const counts: Record<string, number> = {
+  adapter: 2,
   auth: 0,
   backup: 0,
   base: 0,
@@ -30,7 +31,7 @@ const counts: Record<string, number> = {
   testing: 0,
   tooling: 0,
   vsr: 217,
-  wire: 18,
+  wire: 16,
   sim: 49,
 };
 

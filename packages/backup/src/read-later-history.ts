@@ -1,9 +1,10 @@
+import type { KernelStateMachine } from '@kimberlite/adapter';
 import { prepareBody, SegmentUnavailable } from '@kimberlite/base';
 import { branchOf, type KernelState, LaterHistory, type Parsed } from '@kimberlite/kernel';
 import type { MachineState } from '@kimberlite/machine/runtime';
 import { CliFailure } from '@kimberlite/tooling';
 import { firstVersion, type Replay, type StateMachine } from '@kimberlite/vsr';
-import { cutCommands, type KernelStateMachine } from '@kimberlite/wire';
+import { cutCommands } from '@kimberlite/wire';
 import { ArchiveDamage, readPrepares } from './archive/archive-files.ts';
 import type { Archive } from './archive/archive.ts';
 import { hasBase, type Range } from './archive/catalog.ts';

@@ -1,5 +1,6 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { stopAt } from '@kimberlite/replay';
-import { createKernelStateMachine, encodeCommands } from '@kimberlite/wire';
+import { encodeCommands } from '@kimberlite/wire';
 import { expect, it } from 'vitest';
 
 it('a replay stops at a position after a jump within one request', () => {

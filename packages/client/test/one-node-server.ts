@@ -1,4 +1,5 @@
 import { setTimeout as after } from 'node:timers/promises';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import {
   type ClientId,
   type ClusterId,
@@ -10,13 +11,7 @@ import {
   type Timestamp,
   type View,
 } from '@kimberlite/base';
-import {
-  type ClientMessage,
-  createCodec,
-  createKernelStateMachine,
-  type MemberAddress,
-  type ServerMessage,
-} from '@kimberlite/wire';
+import { type ClientMessage, createCodec, type MemberAddress, type ServerMessage } from '@kimberlite/wire';
 import { mutation, z } from '@kimberlite/functions';
 import { FunctionRunner, vmSandbox, withFunctions } from '@kimberlite/functions/runtime';
 import { isCompact, joinCommands } from '@kimberlite/wire/client';

@@ -1,3 +1,4 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import {
   type Checksum,
   type ClientId,
@@ -10,13 +11,7 @@ import {
   type View,
   viewsPerEpoch,
 } from '@kimberlite/base';
-import {
-  type Codec,
-  createCodec,
-  createKernelStateMachine,
-  encodeChangeFilter,
-  encodeCommands,
-} from '@kimberlite/wire';
+import { type Codec, createCodec, encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { expect, it } from 'vitest';
 import { WatchSession } from '../src/session/watch-session.ts';
 import { statusOf } from './scripted-server.ts';

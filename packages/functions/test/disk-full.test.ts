@@ -1,6 +1,7 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { ok } from '@kimberlite/base';
 import { stateHash, validateInVersion } from '@kimberlite/kernel';
-import { createKernelStateMachine, decodeOutcomes, decodeQueryAnswer, encodeQuery } from '@kimberlite/wire';
+import { decodeOutcomes, decodeQueryAnswer, encodeQuery } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { defineFunctions, mutation, z } from '../src/index.ts';
 import { Cluster, put } from './live-cluster.ts';

@@ -1,5 +1,5 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { decode, encode, Fork, stateHash } from '@kimberlite/kernel';
-import { createKernelStateMachine } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { RowRecord } from '../../kernel/src/rows/row-record.ts';

@@ -1,12 +1,6 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { decodeValue, encodeValue } from '@kimberlite/client/internal';
-import {
-  createCodec,
-  createKernelStateMachine,
-  decodeChanges,
-  decodeQueryAnswer,
-  encodeQuery,
-  encodeQueryCall,
-} from '@kimberlite/wire';
+import { createCodec, decodeChanges, decodeQueryAnswer, encodeQuery, encodeQueryCall } from '@kimberlite/wire';
 import { Hosts } from '../../host/test/hosts.ts';
 import { hasher } from '../../log/test/harness.ts';
 import { defineFunctions, query, reject, z } from '../src/index.ts';

@@ -3,7 +3,7 @@ import { moveStatus } from '@kimberlite/kernel';
 import { decodeOutcomes, decodeQueryAnswer, encodeChangeFilter, encodeQueryCall } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { moveDigest } from '../../kernel/src/move/move-digest.ts';
-import { answerGet } from '../../wire/src/state-machine/answer-get.ts';
+import { answerGet } from '../../adapter/src/state-machine/answer-get.ts';
 import { mutation, query, z } from '../src/index.ts';
 import { Cluster, put } from './live-cluster.ts';
 import { call, Primary } from './primary.ts';

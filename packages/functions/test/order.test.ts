@@ -1,6 +1,7 @@
+import { visibleOutcomes } from '@kimberlite/adapter';
 import { protocolVersion } from '@kimberlite/base';
 import { startDatabase } from '@kimberlite/testing';
-import { cutCommands, decodeOutcomes, isHaltedReply, visibleOutcomes } from '@kimberlite/wire';
+import { cutCommands, decodeOutcomes, isHaltedReply } from '@kimberlite/wire';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { defineFunctions, defineTable, mutation, query, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';

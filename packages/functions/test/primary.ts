@@ -1,16 +1,10 @@
 import { createHash } from 'node:crypto';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { protocolVersion } from '@kimberlite/base';
 import { decodeValue, encodeValue } from '@kimberlite/client/internal';
 import { recomputeStateHash, stateHash } from '@kimberlite/kernel';
 import { systemClient } from '@kimberlite/vsr';
-import {
-  createKernelStateMachine,
-  decodeOutcomes,
-  decodeQueryAnswer,
-  encodeCommands,
-  encodeQuery,
-  encodeQueryCall,
-} from '@kimberlite/wire';
+import { decodeOutcomes, decodeQueryAnswer, encodeCommands, encodeQuery, encodeQueryCall } from '@kimberlite/wire';
 import { expect } from 'vitest';
 import { FunctionRunner, vmSandbox, withFunctions } from '../src/runtime/index.ts';
 

@@ -1,5 +1,5 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import type { ClientId, Op, Timestamp } from '@kimberlite/base';
-import { createKernelStateMachine } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { runAppliedEffects } from '../src/clients/applied-effects.ts';
 

@@ -1,12 +1,6 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { clientId, op, protocolVersion, requestNumber, sessionNumber, sha256Hasher, timestamp } from '@kimberlite/base';
-import {
-  type Codec,
-  createCodec,
-  createKernelStateMachine,
-  encodeCompactCommand,
-  joinCommands,
-  type ServerMessage,
-} from '@kimberlite/wire';
+import { type Codec, createCodec, encodeCompactCommand, joinCommands, type ServerMessage } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { AccessGuard } from '../src/clients/access-guard.ts';
 import { ClientIntake } from '../src/clients/client-intake.ts';

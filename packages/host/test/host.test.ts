@@ -1,8 +1,9 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { clusterId, crc32, ownVersions, replicaId, seedRandom } from '@kimberlite/base';
 import { Host, type Ports } from '@kimberlite/host';
 import { formatLog } from '@kimberlite/log';
 import { encodeDurableState, initialDurableState } from '@kimberlite/vsr';
-import { createCodec, createKernelStateMachine } from '@kimberlite/wire';
+import { createCodec } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { createSimDisk } from '../../../sim/src/environment/disk.ts';
 import { hasher } from '../../log/test/harness.ts';

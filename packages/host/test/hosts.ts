@@ -1,14 +1,9 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { assert, clusterId, crc32, ownVersions, replicaId, seedRandom } from '@kimberlite/base';
 import { type Heap, Host, type LogHistoryStore, type Ports, type ScrubPositions } from '@kimberlite/host';
 import { formatLog, type Geometry } from '@kimberlite/log';
 import { encodeDurableState, initialDurableState, type MessageType } from '@kimberlite/vsr';
-import {
-  type ClientMessage,
-  createCodec,
-  createKernelStateMachine,
-  encodeCommands,
-  type ServerMessage,
-} from '@kimberlite/wire';
+import { type ClientMessage, createCodec, encodeCommands, type ServerMessage } from '@kimberlite/wire';
 import { createSimDisk, type SimDisk } from '../../../sim/src/environment/disk.ts';
 import { hasher } from '../../log/test/harness.ts';
 

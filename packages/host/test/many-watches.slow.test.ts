@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { randomInt, seedRandom } from '@kimberlite/base';
 import { tenantKey } from '../../language/src/packed/key.ts';
-import { createKernelStateMachine, decodeChanges, encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
+import { decodeChanges, encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { ChangeReading } from '../../kernel/src/watches/read-changes.ts';
 import { Watches } from '../src/clients/watches.ts';

@@ -1,4 +1,4 @@
-import { createKernelStateMachine } from '@kimberlite/wire';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { expect, test } from 'vitest';
 import { Hosts } from './hosts.ts';
 

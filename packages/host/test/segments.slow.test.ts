@@ -1,6 +1,7 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { type Checksum, frameBytesMax, segmentBytesMax, SegmentUnavailable } from '@kimberlite/base';
 import { listPack } from '@kimberlite/log';
-import { createKernelStateMachine, decodeOutcomes } from '@kimberlite/wire';
+import { decodeOutcomes } from '@kimberlite/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { geometry } from '../../../sim/src/environment/format-machines.ts';
 import { hasher } from '../../log/test/harness.ts';

@@ -1,3 +1,4 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import {
   type Checksum,
   type ClientId,
@@ -6,13 +7,7 @@ import {
   sha256Hasher,
   type Timestamp,
 } from '@kimberlite/base';
-import {
-  createKernelStateMachine,
-  decodeChanges,
-  encodeChangeFilter,
-  encodeCommands,
-  type ServerMessage,
-} from '@kimberlite/wire';
+import { decodeChanges, encodeChangeFilter, encodeCommands, type ServerMessage } from '@kimberlite/wire';
 import { beforeEach, expect, test } from 'vitest';
 import type { HostTimer } from '../src/context/ports.ts';
 import { Watches } from '../src/clients/watches.ts';

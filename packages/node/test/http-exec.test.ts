@@ -1,6 +1,7 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { clientId, err, ok, op, protocolVersion, sessionNumber, sha256Hasher, timestamp } from '@kimberlite/base';
 import type { CommandResult } from '@kimberlite/client/embedded';
-import { createKernelStateMachine, decodeOutcomes, joinCommands } from '@kimberlite/wire';
+import { decodeOutcomes, joinCommands } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { type Answer, lengthOf, notApplied, retryHeaders, statusOf } from '../src/callers/answers.ts';
 import { ClaimSupport } from '../src/http-api/claim-support.ts';

@@ -1,5 +1,5 @@
+import { Work } from '@kimberlite/adapter';
 import { applyBatch, initialState } from '@kimberlite/kernel';
-import { Work } from '@kimberlite/wire';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeUsage } from '../src/usage/node-usage.ts';
 import { slowLog } from '../src/usage/slow-calls.ts';

@@ -6,7 +6,7 @@ import { readManifest, writeManifest } from './manifest.ts';
 import { vendor } from './vendor.ts';
 
 /** The SDK runs no code of these packages, but its declarations refer to theirs. */
-const typesOnly = /^@kimberlite\/(kernel|machine|vsr)$/;
+const typesOnly = /^@kimberlite\/(adapter|kernel|machine|vsr)$/;
 
 /** Assembles the standalone `@kimberlite/client` package in `destination`, ready for `npm pack`. */
 export function writeClientPackage(repository: string, destination: string): void {

@@ -1,3 +1,4 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import {
   type CheckpointRef,
   checkpointParts,
@@ -17,7 +18,6 @@ import {
   type StateMachine,
   type StateMark,
 } from '@kimberlite/vsr';
-import { createKernelStateMachine } from '@kimberlite/wire';
 import { stopAt, type Until } from './stop-at.ts';
 
 export interface ReplayedLog {

@@ -16,16 +16,12 @@ export {
 } from './client/cluster-warnings.ts';
 export { describeModuleDifference } from './client/module-agreement.ts';
 export { type VoterZones, zoneWarnings } from './client/zone-warnings.ts';
-export type { ActionCaller, ActionEnd, ActionQueue, ActionStep, StartedAction } from './state-machine/action-queue.ts';
 export { needsVersion } from './client/missing-feature.ts';
-export type { HeapModel, RequestGrowth } from './state-machine/heap-model.ts';
 export { describeDivergence } from './client/divergence-text.ts';
 export { describeStateSync } from './client/sync-text.ts';
 export { frameHeaderBytes, isProfileFrame } from './frame.ts';
 export * from './limits.ts';
 export type * from './overview.ts';
-export { UsageMeter } from './usage/usage-meter.ts';
-export { noUsage, tracedQueriesMax, type Usage, Work, workKinds } from './usage/work.ts';
 export type { PeerHello } from './peer/peer-hello.ts';
 export type * from './peer/peer-profile.ts';
 export type { WireError, WireErrorCode } from './wire-error.ts';
@@ -56,13 +52,7 @@ export { parseJson, parseJsonOrLines, toBase64, toJson } from './encoding/json.t
 export { firstRoundedNumber, fitsDouble } from './encoding/json-numbers.ts';
 export { decodeOutcomes, encodeOutcomes, isHaltedReply } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
-export { changeDetector, conditionBytes, detectsNothing } from './state-machine/kernel-change-feed.ts';
 export { ExpandedBodyWriter, guardBytesMax } from './compact/expanded-body.ts';
-export { createKernelStateMachine, isHalting, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
-export type { AccessPolicy, Denial, FunctionCall } from './access/access-policy.ts';
-export { clusterDenial, mayReceiveNotice } from './access/rules.ts';
-export { relatedQueryDenial } from './access/related-tables.ts';
-export { outcomesVisibleTo, visibleOutcomes } from './access/visible-outcomes.ts';
 export * from './client/call-answer.ts';
 export { encodeQueryCall, hasCallToken, type QueryCall, readQueryCall } from './client/query-call.ts';
 export { keyQuery } from './compact/key-query.ts';
@@ -70,3 +60,34 @@ export { countNotRun } from './client/not-run.ts';
 export { listedDefault, needsStringDefaults } from './client/listed-default.ts';
 export * from './legacy/released-names.ts';
 export { lastRestoreDrill } from './client/restore-drill.ts';
+
+// Releases exported these from here. New code imports them from the adapter. No other file of wire may import it.
+export {
+  type AccessPolicy,
+  type ActionCaller,
+  type ActionEnd,
+  type ActionQueue,
+  type ActionStep,
+  changeDetector,
+  clusterDenial,
+  conditionBytes,
+  createKernelStateMachine,
+  type Denial,
+  detectsNothing,
+  type FunctionCall,
+  type HeapModel,
+  isHalting,
+  type KernelStateMachine,
+  mayReceiveNotice,
+  noUsage,
+  outcomesVisibleTo,
+  relatedQueryDenial,
+  type RequestGrowth,
+  type StartedAction,
+  tracedQueriesMax,
+  type Usage,
+  UsageMeter,
+  visibleOutcomes,
+  Work,
+  workKinds,
+} from '@kimberlite/adapter';

@@ -1,13 +1,8 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import type { Checksum, ClientId, Op, SessionNumber, Timestamp } from '@kimberlite/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  createCodec,
-  createKernelStateMachine,
-  decodeChanges,
-  encodeChangeFilter,
-  encodeCommands,
-} from '../src/index.ts';
+import { createCodec, decodeChanges, encodeChangeFilter, encodeCommands } from '../src/index.ts';
 
 const machine = createKernelStateMachine();
 

@@ -1,8 +1,9 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { clientId, crc32, protocolVersion, requestBodyBytesMax, requestNumber, sessionNumber } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { packFrameBody } from '../src/encoding/msgpack.ts';
 import { sealFrame } from '../src/frame.ts';
-import { type ClientMessage, createCodec, createKernelStateMachine, encodeCommands } from '../src/index.ts';
+import { type ClientMessage, createCodec, encodeCommands } from '../src/index.ts';
 import { messagesPerFrameMax } from '../src/limits.ts';
 
 const codec = createCodec();

@@ -1,7 +1,8 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { type ClientId, type Op, type SessionNumber, sha256Hasher, type Timestamp } from '@kimberlite/base';
 import type { CommandInput, KernelState } from '@kimberlite/kernel';
 import fc from 'fast-check';
-import { createKernelStateMachine, encodeCommands } from '../src/index.ts';
+import { encodeCommands } from '../src/index.ts';
 
 // Shared by the tests of the compact forms.
 

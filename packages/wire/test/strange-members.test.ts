@@ -1,6 +1,7 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { type ClientId, type Op, type SessionNumber, sha256Hasher, type Timestamp } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { createKernelStateMachine, encodeChangeFilter, encodeCommands, encodeQuery } from '../src/index.ts';
+import { encodeChangeFilter, encodeCommands, encodeQuery } from '../src/index.ts';
 import { pack, unpack } from '../src/encoding/msgpack.ts';
 
 // Names that are special to JavaScript or to msgpackr. Every replica applies the same log, so a command that throws

@@ -1,7 +1,8 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { bytesEqual, protocolVersion, stateHashInterval } from '@kimberlite/base';
 import { type Command, type Effect, isCrowdedOut, type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
 import { type AppliedRequest, firstVersion } from '@kimberlite/vsr';
-import { createKernelStateMachine, decodeCommands, decodeOutcomes, isHaltedReply } from '@kimberlite/wire';
+import { decodeCommands, decodeOutcomes, isHaltedReply } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Checker, Execution, Fail } from './checker.ts';
 

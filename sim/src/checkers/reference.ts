@@ -1,6 +1,6 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { bytesEqual } from '@kimberlite/base';
 import { type KernelState, query, type Row, toJson } from '@kimberlite/kernel';
-import { createKernelStateMachine } from '@kimberlite/wire';
 import type { DocumentRead } from '../workloads/documents.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { type Ledger, replyOf, sameState } from './ledger.ts';

@@ -1,7 +1,7 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { bytesEqual, concatBytes, replicasMax } from '@kimberlite/base';
 import { encode, type KernelState, recomputeStateHash } from '@kimberlite/kernel';
 import { createReplay, type Replica, smallSessionTable } from '@kimberlite/vsr';
-import { createKernelStateMachine } from '@kimberlite/wire';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';
 import type { Disks } from './durable-bytes.ts';

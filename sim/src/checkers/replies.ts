@@ -1,7 +1,8 @@
+import { visibleOutcomes } from '@kimberlite/adapter';
 import { bytesEqual, protocolVersion, visitorAt } from '@kimberlite/base';
 import type { Command, Outcome } from '@kimberlite/kernel';
 import { type ClientReply, firstVersion } from '@kimberlite/vsr';
-import { decodeOutcomes, visibleOutcomes } from '@kimberlite/wire';
+import { decodeOutcomes } from '@kimberlite/wire';
 import type { ReceivedRequests } from './received-requests.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Commits } from './commits.ts';

@@ -1,16 +1,10 @@
+import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/adapter';
 import type { Hasher } from '@kimberlite/base';
 import { type Functions, type QueryContext, query, z } from '@kimberlite/functions';
 import { type FunctionRun, FunctionRunner, type Sandbox, withFunctions } from '@kimberlite/functions/runtime';
 import type { KernelState, TimerFired } from '@kimberlite/kernel';
 import { type Applied, type AppliedRequest, type ProposedRequest, systemClient } from '@kimberlite/vsr';
-import {
-  createKernelStateMachine,
-  decodeCommands,
-  decodeOutcomes,
-  decodeQueryAnswer,
-  encodeQueryCall,
-  type KernelStateMachine,
-} from '@kimberlite/wire';
+import { decodeCommands, decodeOutcomes, decodeQueryAnswer, encodeQueryCall } from '@kimberlite/wire';
 import type { ApplicationContext } from './run-application.ts';
 
 /** Named conditions on a tenant's tables. One is broken if it returns false or throws. */

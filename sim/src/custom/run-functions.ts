@@ -1,10 +1,10 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { protocolVersion, type RandomState, randomChance, randomPick, type Role, roles } from '@kimberlite/base';
 import { encodeValue } from '@kimberlite/client/internal';
 import { type Functions, type MutationContext, mutation, z } from '@kimberlite/functions';
 import { FunctionRunner, type Sandbox, withFunctions } from '@kimberlite/functions/runtime';
 import type { Credentials } from '@kimberlite/host';
 import { type CommandInput, type KernelState, query, type Row } from '@kimberlite/kernel';
-import { createKernelStateMachine } from '@kimberlite/wire';
 import type { SdkClient } from '../clients/sdk-client.ts';
 import { epochUs } from '../environment/clock.ts';
 import { SimSandbox } from '../environment/sandbox.ts';

@@ -1,3 +1,4 @@
+import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/adapter';
 import {
   assert,
   type ClusterId,
@@ -32,13 +33,7 @@ import {
   smallSessionTable,
   type StateMachine,
 } from '@kimberlite/vsr';
-import {
-  type Codec,
-  type KernelStateMachine,
-  createCodec,
-  createKernelStateMachine,
-  type MemberAddress,
-} from '@kimberlite/wire';
+import { type Codec, createCodec, type MemberAddress } from '@kimberlite/wire';
 import type { Awaited, Checker, Ending, Fail, Failure, FailureKind, World } from '../checkers/checker.ts';
 import { Observer } from '../checkers/observer.ts';
 import { ClientLinks } from '../clients/client-links.ts';

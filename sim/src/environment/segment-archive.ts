@@ -1,3 +1,4 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import {
   assert,
   type Checksum,
@@ -8,7 +9,6 @@ import {
 } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { StateMachine } from '@kimberlite/vsr';
-import { createKernelStateMachine } from '@kimberlite/wire';
 
 /** A cache size that holds any simulated state. */
 const ampleCacheBytes = 2 ** 26;

@@ -1,7 +1,7 @@
+import type { KernelStateMachine } from '@kimberlite/adapter';
 import { SegmentUnavailable } from '@kimberlite/base';
 import { Fork, type KernelState, type Parsed, type Recording, runOf } from '@kimberlite/kernel';
 import type { OpInFlight, ProposedOp, ProposedRequest } from '@kimberlite/vsr';
-import type { KernelStateMachine } from '@kimberlite/wire';
 
 // A primary runs mutations on a fork: a private copy of the state that includes the ops in flight. This file detects a
 // primary that keeps using an outdated fork. No other checker would notice, because that causes only conflicts, which

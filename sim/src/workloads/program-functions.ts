@@ -1,3 +1,4 @@
+import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/adapter';
 import { type Hasher, type RandomState, randomChance, randomInt, randomPick, randomU32 } from '@kimberlite/base';
 import {
   defineFunctions,
@@ -10,7 +11,6 @@ import {
   z,
 } from '@kimberlite/functions';
 import { FunctionRunner, type SegmentReads, withFunctions } from '@kimberlite/functions/runtime';
-import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/wire';
 import type { Fail } from '../checkers/checker.ts';
 import type { SimulatedStateMachine } from '../environment/cluster.ts';
 import { SimSandbox } from '../environment/sandbox.ts';

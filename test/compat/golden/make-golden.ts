@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import {
   type Checksum,
   type ClientId,
@@ -20,7 +21,7 @@ import {
   initialDurableState,
   viewsPerEpoch,
 } from '@kimberlite/vsr';
-import { createCodec, createKernelStateMachine, encodeCommands } from '@kimberlite/wire';
+import { createCodec, encodeCommands } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { StoredReplica } from '../../../packages/kernel/test/catalog/stored-replica.ts';
 import {

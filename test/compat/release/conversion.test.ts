@@ -1,8 +1,8 @@
 import { join } from 'node:path';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { concatBytes, type Prepare } from '@kimberlite/base';
 import { decode, encode, type KernelState } from '@kimberlite/kernel';
 import { createReplay } from '@kimberlite/vsr';
-import { createKernelStateMachine } from '@kimberlite/wire';
 import { expect, onTestFinished, test } from 'vitest';
 import { withDirectory } from '../../../packages/backup/src/directory/directory.ts';
 import { openWholeLog } from '../../../packages/backup/src/directory/whole-log.ts';

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { connect, type Database } from '@kimberlite/client';
-import { createCodec, createKernelStateMachine, decodeOutcomes, type ServerMessage } from '@kimberlite/wire';
+import { createCodec, decodeOutcomes, type ServerMessage } from '@kimberlite/wire';
 import { isCompact } from '@kimberlite/wire/client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';

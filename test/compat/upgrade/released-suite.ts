@@ -20,7 +20,7 @@ const publicFolders =
 const ordinaryTest = /\/[\w-]+\.test\.ts$/;
 /** A module behind a package's entry point, a package of the core, or the check of a package's layout. */
 const internalImport =
-  /from '(.*\/src\/(?!([\w-]+\/)?index\.ts)|@kimberlite\/(language|kernel|vsr|log|wire|host)\b|.*\/support\/layers)/;
+  /from '(.*\/src\/(?!([\w-]+\/)?index\.ts)|@kimberlite\/(language|kernel|vsr|log|wire|adapter|host)\b|.*\/support\/layers)/;
 /** These lie elsewhere or borrow an internal helper, but are the main tests of a public feature. */
 const alsoPublic = [
   'packages/better-auth/test/ending-access.test.ts',

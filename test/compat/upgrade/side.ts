@@ -1,7 +1,7 @@
+import type { KernelStateMachine } from '@kimberlite/adapter';
 import { concatBytes, sha256Hasher } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { AppliedRequest } from '@kimberlite/vsr';
-import type { KernelStateMachine } from '@kimberlite/wire';
 import type { Build } from '../release/build.ts';
 import { unwrap } from '../release/frames.ts';
 import { rootOf } from '../release/segments.ts';

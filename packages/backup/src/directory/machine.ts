@@ -1,8 +1,8 @@
+import { createKernelStateMachine } from '@kimberlite/adapter';
 import { createCustomStateMachine, WrongMachineError } from '@kimberlite/machine/runtime';
 import { type LoadedMachine, nodeDecodeText, requireMachine, StartError } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { StateMachine } from '@kimberlite/vsr';
-import { createKernelStateMachine } from '@kimberlite/wire';
 
 /** Fails unless the data directory belongs to this machine. */
 export function expectMachine(directory: string, machine: LoadedMachine | null): void {

@@ -1,3 +1,4 @@
+import { createKernelStateMachine, type KernelStateMachine, noUsage, UsageMeter } from '@kimberlite/adapter';
 import {
   type ClientId,
   type Hasher,
@@ -9,14 +10,7 @@ import {
 import { encodeValue } from '@kimberlite/client/internal';
 import type { Command, KernelState } from '@kimberlite/kernel';
 import type { OpInFlight } from '@kimberlite/vsr';
-import {
-  createKernelStateMachine,
-  encodeCommands,
-  encodeQueryCall,
-  type KernelStateMachine,
-  noUsage,
-  UsageMeter,
-} from '@kimberlite/wire';
+import { encodeCommands, encodeQueryCall } from '@kimberlite/wire';
 import { FunctionRunner, type FunctionRunnerOptions } from './runner/runner.ts';
 import { sampleCalls, sampleFunctions, sampleQuery, sampleSetUp } from './warm-up-sample.ts';
 import { withFunctions } from './with-functions.ts';

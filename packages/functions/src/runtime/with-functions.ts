@@ -1,5 +1,5 @@
+import type { KernelStateMachine } from '@kimberlite/adapter';
 import { systemClient } from '@kimberlite/vsr';
-import type { KernelStateMachine } from '@kimberlite/wire';
 import { queryStarter } from './queries/answer-query.ts';
 import { Expansion } from './mutations/expansion.ts';
 import { liveCalls } from './live/live-call.ts';

@@ -1,5 +1,5 @@
+import type { StartedAction } from '@kimberlite/adapter';
 import { assert } from '@kimberlite/base';
-import type { StartedAction } from '@kimberlite/wire';
 import { type Lease, Leases, Proposal } from './leases.ts';
 import { Rotation, type RotationOptions } from './rotation.ts';
 import { unlessLost } from './unless-lost.ts';

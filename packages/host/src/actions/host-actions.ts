@@ -1,6 +1,6 @@
+import type { ActionQueue } from '@kimberlite/adapter';
 import { assert } from '@kimberlite/base';
 import { logTimeUs, type Replica, whyNotServing } from '@kimberlite/vsr';
-import type { ActionQueue } from '@kimberlite/wire';
 import type { HostContext } from '../context/host-context.ts';
 import type { Ports } from '../context/ports.ts';
 import { Dispatcher } from './dispatcher.ts';

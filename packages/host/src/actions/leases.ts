@@ -3,8 +3,8 @@
 //
 // For example, of 300 slots one action alone takes about 200, and all actions of one tenant about 240.
 
+import type { ActionEnd, ActionStep, StartedAction } from '@kimberlite/adapter';
 import { fitsShare, Share } from '@kimberlite/base/internal';
-import type { ActionEnd, ActionStep, StartedAction } from '@kimberlite/wire';
 
 /**
  * The most steps in one op, and the most characters of action input in their rows. A step takes or extends a lease, or

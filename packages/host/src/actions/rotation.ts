@@ -1,5 +1,5 @@
+import type { ActionQueue } from '@kimberlite/adapter';
 import { type Account, FairQueue, type Lane } from '@kimberlite/base/internal';
-import type { ActionQueue } from '@kimberlite/wire';
 import type { Logger } from '../context/ports.ts';
 import type { ActionPort } from '../context/action-port.ts';
 import type { Leases, Proposal } from './leases.ts';

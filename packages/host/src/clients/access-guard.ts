@@ -1,4 +1,13 @@
 import {
+  type AccessPolicy,
+  clusterDenial,
+  type Denial,
+  type FunctionCall,
+  mayReceiveNotice,
+  outcomesVisibleTo,
+  visibleOutcomes,
+} from '@kimberlite/adapter';
+import {
   assert,
   asVisitorClient,
   type Caller,
@@ -11,17 +20,7 @@ import {
 } from '@kimberlite/base';
 import { YoungMap } from '@kimberlite/base/internal';
 import { type ClientReply, type ClientRequest, isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
-import {
-  type AccessPolicy,
-  type ClientMessage,
-  clusterDenial,
-  type Denial,
-  type FunctionCall,
-  mayReceiveNotice,
-  outcomesVisibleTo,
-  type StatusRow,
-  visibleOutcomes,
-} from '@kimberlite/wire';
+import type { ClientMessage, StatusRow } from '@kimberlite/wire';
 import type { HostOptions } from '../context/host-options.ts';
 import type { ConnectionId } from '../context/ports.ts';
 import { AuditLog } from './audit-log.ts';

@@ -1,6 +1,7 @@
+import type { FunctionCall } from '@kimberlite/adapter';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import type { Refusal } from '@kimberlite/vsr';
-import { type ClientMessage, type FunctionCall, hasCallToken, readQueryCall } from '@kimberlite/wire';
+import { type ClientMessage, hasCallToken, readQueryCall } from '@kimberlite/wire';
 
 // A call may carry a token of its own. Checking a signature is asynchronous, and the host is not. So the generator that
 // handles a frame yields the tokens to the node, which checks them and resumes it.

@@ -1,13 +1,7 @@
+import type { FunctionCall } from '@kimberlite/adapter';
 import { type Caller, err, isInForce, ok, requestBodyBytesMax, type Result } from '@kimberlite/base';
 import type { ClientRequest, Refusal, Replica } from '@kimberlite/vsr';
-import {
-  type ClientMessage,
-  countNotRun,
-  type FunctionCall,
-  hasCallToken,
-  readQueryCall,
-  type WatchRequest,
-} from '@kimberlite/wire';
+import { type ClientMessage, countNotRun, hasCallToken, readQueryCall, type WatchRequest } from '@kimberlite/wire';
 import type { HostOptions, SubjectLimits } from '../context/host-options.ts';
 import type { ConnectionId } from '../context/ports.ts';
 import type { AccessGuard } from './access-guard.ts';

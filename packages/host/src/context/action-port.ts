@@ -1,4 +1,4 @@
-import type { ActionCaller, ActionEnd } from '@kimberlite/wire';
+import type { ActionCaller, ActionEnd } from '@kimberlite/adapter';
 
 export type { ActionEnd };
 

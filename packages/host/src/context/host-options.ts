@@ -1,16 +1,8 @@
+import type { AccessPolicy, ActionQueue, HeapModel } from '@kimberlite/adapter';
 import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result, Role } from '@kimberlite/base';
 import type { LogHold, ScrubPosition } from '@kimberlite/log';
 import type { Effect, LogHistory, ReplicaState, StateMachine, StateMark, SessionLimits, Timing } from '@kimberlite/vsr';
-import type {
-  AccessPolicy,
-  ActionQueue,
-  ChangeFeed,
-  Codec,
-  HeapModel,
-  MemberAddress,
-  StatusRow,
-  StatusWarning,
-} from '@kimberlite/wire';
+import type { ChangeFeed, Codec, MemberAddress, StatusRow, StatusWarning } from '@kimberlite/wire';
 import type { Ports } from './ports.ts';
 
 /** Options for `Host`. */

@@ -6,9 +6,9 @@
 // collection is about to free some. For example, with a budget of 1,024 MiB they wait above 1,336 MiB, for three
 // seconds at most.
 
+import type { HeapModel } from '@kimberlite/adapter';
 import { requestQueueMax } from '@kimberlite/base';
 import { type ClientRequest, isNewRequest, type Refusal, type Replica, settledView } from '@kimberlite/vsr';
-import type { HeapModel } from '@kimberlite/wire';
 import { isPaged, mebibyte } from './meter.ts';
 
 /**

@@ -7,6 +7,7 @@
 // For example, with 10 MiB left of which 8 MiB are reserved, a write of 4 MiB must retry, one of 12 MiB fails, and one
 // that adds nothing passes.
 
+import type { RequestGrowth } from '@kimberlite/adapter';
 import { type ClientId, requestQueueMax, SegmentUnavailable } from '@kimberlite/base';
 import {
   type ClientRequest,
@@ -17,7 +18,6 @@ import {
   requestStage,
   settledView,
 } from '@kimberlite/vsr';
-import type { RequestGrowth } from '@kimberlite/wire';
 import type { Meter } from './meter.ts';
 
 /**

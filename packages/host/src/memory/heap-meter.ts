@@ -5,9 +5,10 @@
 // For example, with a heap of 1,000 MiB a reading above 680 MiB starts a collection. If 650 MiB or more survive, writes
 // that add data are refused.
 
+import type { HeapModel, RequestGrowth } from '@kimberlite/adapter';
 import { isInForce } from '@kimberlite/base';
 import type { ClientRequest, FullHeap, Replica } from '@kimberlite/vsr';
-import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
+import type { StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../context/ports.ts';
 import {
   admittingCalls,

@@ -1,5 +1,6 @@
+import type { HeapModel } from '@kimberlite/adapter';
 import type { ClientRequest, Event, Refusal, Replica } from '@kimberlite/vsr';
-import type { HeapModel, StatusWarning } from '@kimberlite/wire';
+import type { StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../context/ports.ts';
 import { BulkPacer } from './bulk-pacer.ts';
 import { GrowthGuard } from './growth-guard.ts';

@@ -1,6 +1,7 @@
+import type { RequestGrowth } from '@kimberlite/adapter';
 import { isInForce } from '@kimberlite/base';
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
-import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
+import type { StatusWarning } from '@kimberlite/wire';
 
 /**
  * Compares the state's use of one resource with the smallest limit in the group. All replicas hold the same state, so

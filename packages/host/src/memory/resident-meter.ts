@@ -4,9 +4,10 @@
 // The primary therefore derives a capacity from the member with the least memory. It trims history near that capacity,
 // and stops growth at it. For example, 1,700 MiB of memory hold 1,000 MiB of data, and trimming begins at 900 MiB.
 
+import type { HeapModel, RequestGrowth } from '@kimberlite/adapter';
 import { isInForce } from '@kimberlite/base';
 import { type ClientRequest, type Replica } from '@kimberlite/vsr';
-import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
+import type { StatusWarning } from '@kimberlite/wire';
 import {
   isPaged,
   knowsBudget,

@@ -1,3 +1,4 @@
+import type { HeapModel } from '@kimberlite/adapter';
 import {
   checkpointBytes,
   checkpointsKept,
@@ -6,7 +7,6 @@ import {
   type SpaceOutlook,
   storedCheckpointBytes,
 } from '@kimberlite/vsr';
-import type { HeapModel } from '@kimberlite/wire';
 import { isPaged, mebibyte } from './meter.ts';
 import type { QuorumSpace } from './quorum-space.ts';
 import { copies, type SpareSpace, unstoredBytes } from './spare-space.ts';

@@ -4,8 +4,9 @@
 //
 // For example, if three voters have 500, 300 and 0 MiB to spare, the data may grow by about 300 MiB.
 
+import type { RequestGrowth } from '@kimberlite/adapter';
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
-import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
+import type { StatusWarning } from '@kimberlite/wire';
 import { admittingCalls, isPaged, mebibyte, mebibytes, type MemberLimit, type Meter } from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
 import { QuorumSpace, type VoterVitals } from './quorum-space.ts';

@@ -1,6 +1,7 @@
+import { type AccessPolicy, clusterDenial } from '@kimberlite/adapter';
 import type { Caller, Grant } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
-import { type AccessPolicy, type ClientMessage, clusterDenial } from '@kimberlite/wire';
+import type { ClientMessage } from '@kimberlite/wire';
 import { versionsOf } from '../define-machine.ts';
 import type { AnyMachine, MachineCaller } from '../definition.ts';
 import { type Call, readCalls } from './calls.ts';

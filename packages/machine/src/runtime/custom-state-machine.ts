@@ -1,15 +1,13 @@
+import {
+  type AccessPolicy,
+  createKernelStateMachine,
+  type HeapModel,
+  type KernelStateMachine,
+} from '@kimberlite/adapter';
 import { type Checksum, err, ok, type Result } from '@kimberlite/base';
 import { type CommandType, isRecord, type KernelState } from '@kimberlite/kernel';
 import { type Applied, type AppliedRequest, type StateMachine, systemClient } from '@kimberlite/vsr';
-import {
-  type AccessPolicy,
-  type ChangeFeed,
-  createKernelStateMachine,
-  decodeCommands,
-  type HeapModel,
-  type KernelStateMachine,
-  packStable,
-} from '@kimberlite/wire';
+import { type ChangeFeed, decodeCommands, packStable } from '@kimberlite/wire';
 import { machineAccessPolicy } from './access.ts';
 import { answerAsk, startAsk } from './answer-ask.ts';
 import { applyCalls, fireTimers } from './apply-commands.ts';

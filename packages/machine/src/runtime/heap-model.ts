@@ -1,4 +1,4 @@
-import type { HeapModel } from '@kimberlite/wire';
+import type { HeapModel } from '@kimberlite/adapter';
 import { trialGrowth } from './apply-commands.ts';
 import { type Call, readCalls } from './calls.ts';
 import { type MachineState, type Program, sizeOfState } from './machine-state.ts';

@@ -1,3 +1,4 @@
+import type { UsageMeter } from '@kimberlite/adapter';
 import {
   editionHas,
   editionOf,
@@ -7,7 +8,7 @@ import {
   type SegmentReads,
 } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
-import type { StatusWarning, UsageMeter } from '@kimberlite/wire';
+import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { currentTask, enter, Owner } from '../containment/application-code.ts';
 import { handlerSandbox } from '../containment/application-sandbox.ts';

@@ -1,5 +1,5 @@
+import { workKinds } from '@kimberlite/adapter';
 import type { KernelState } from '@kimberlite/kernel';
-import { workKinds } from '@kimberlite/wire';
 import type { NodeParts } from './node-parts.ts';
 import { presentTenants } from '../usage/tenant-reports.ts';
 import { type TenantSample, TenantSeries } from '../usage/tenant-series.ts';

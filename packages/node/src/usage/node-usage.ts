@@ -1,6 +1,6 @@
+import { UsageMeter, Work } from '@kimberlite/adapter';
 import type { Host, Logger } from '@kimberlite/host';
 import { findTenant, type KernelState } from '@kimberlite/kernel';
-import { UsageMeter, Work } from '@kimberlite/wire';
 import type { NodeConfig } from '../config/config.ts';
 import { SlowCalls, slowLog } from './slow-calls.ts';
 import { periodMs, UsageLedger } from './usage-ledger.ts';

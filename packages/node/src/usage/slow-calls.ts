@@ -1,6 +1,6 @@
+import { tracedQueriesMax, type Work } from '@kimberlite/adapter';
 import type { Logger } from '@kimberlite/host';
 import { type KernelState, outlineQuery, outlineTable } from '@kimberlite/kernel';
-import { tracedQueriesMax, type Work } from '@kimberlite/wire';
 
 /** The log is written at this interval, with at most so many lines in all and for each tenant. */
 export const slowLog = { intervalMs: 1_000, linesMax: 20, tenantLinesMax: 5 } as const;

@@ -1,6 +1,7 @@
+import { workKinds } from '@kimberlite/adapter';
 import { err, ok, type Result } from '@kimberlite/base';
 import type { KernelState, TenantState } from '@kimberlite/kernel';
-import { type NodeTenants, type TenantLoad, type TenantReport, type TenantSort, workKinds } from '@kimberlite/wire';
+import type { NodeTenants, TenantLoad, TenantReport, TenantSort } from '@kimberlite/wire';
 import type { UsageLedger } from './usage-ledger.ts';
 
 const limits = { usual: 100, max: 10_000 } as const;

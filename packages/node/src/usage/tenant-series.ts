@@ -1,4 +1,5 @@
-import { noUsage, type TenantReport, type Usage } from '@kimberlite/wire';
+import { noUsage, type Usage } from '@kimberlite/adapter';
+import type { TenantReport } from '@kimberlite/wire';
 import { addUsage, type UsageLedger } from './usage-ledger.ts';
 
 /** The measures by which tenants are ranked. The top tenants by each get their own Prometheus series. */

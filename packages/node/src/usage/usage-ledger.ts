@@ -1,4 +1,5 @@
-import { noUsage, type TenantLoad, type Usage } from '@kimberlite/wire';
+import { noUsage, type Usage } from '@kimberlite/adapter';
+import type { TenantLoad } from '@kimberlite/wire';
 
 /** Recent load covers the last one to two periods. */
 export const periodMs = 30_000;

@@ -1,6 +1,7 @@
+import { detectsNothing } from '@kimberlite/adapter';
 import type { Checksum } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
-import { type ChangeReader, detectsNothing } from '@kimberlite/wire';
+import type { ChangeReader } from '@kimberlite/wire';
 import type { Definitions } from './live-definitions.ts';
 
 // Subscribers to the same live query (viewers) can share one run's result. An audience is a group of viewers that may

@@ -1,3 +1,4 @@
+import { conditionBytes } from '@kimberlite/adapter';
 import {
   type ChangeFilter,
   type KernelState,
@@ -10,7 +11,6 @@ import {
   type Source,
   type Where,
 } from '@kimberlite/kernel';
-import { conditionBytes } from '@kimberlite/wire';
 import { PageRanges } from './live-pages.ts';
 
 // Turns what a query function has read into change filters. They may match more changes than necessary, but never

@@ -1,14 +1,7 @@
+import { changeDetector } from '@kimberlite/adapter';
 import type { Checksum } from '@kimberlite/base';
 import type { KernelError, KernelState, Source } from '@kimberlite/kernel';
-import {
-  type ChangeReader,
-  changeDetector,
-  type LiveCall,
-  type LiveContext,
-  type LiveRun,
-  type LiveSlice,
-  type WaitingCalls,
-} from '@kimberlite/wire';
+import type { ChangeReader, LiveCall, LiveContext, LiveRun, LiveSlice, WaitingCalls } from '@kimberlite/wire';
 import type { Outcome, Reach, Viewer } from './live-audiences.ts';
 import { Definitions } from './live-definitions.ts';
 import { dependenciesOf, wholeTablesOf } from './live-dependencies.ts';

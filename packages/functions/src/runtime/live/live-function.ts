@@ -1,3 +1,4 @@
+import { Work } from '@kimberlite/adapter';
 import { type Caller, err, ok } from '@kimberlite/base';
 import { catchUpTenant, type KernelState, queryTooSlow } from '@kimberlite/kernel';
 import {
@@ -7,7 +8,6 @@ import {
   type LiveContext,
   type QueryCall,
   type RanHandler,
-  Work,
 } from '@kimberlite/wire';
 import { callerOf } from '../callers/callers.ts';
 import type { Viewer } from './live-audiences.ts';

@@ -1,3 +1,4 @@
+import { relatedQueryDenial, Work } from '@kimberlite/adapter';
 import { type Caller, err, replyBytesMax } from '@kimberlite/base';
 import {
   answerTypes,
@@ -8,7 +9,7 @@ import {
   type QueryAnswer,
   queryTooSlow,
 } from '@kimberlite/kernel';
-import { encodeQueryAnswer, type LiveContext, packAnswer, relatedQueryDenial, Work } from '@kimberlite/wire';
+import { encodeQueryAnswer, type LiveContext, packAnswer } from '@kimberlite/wire';
 import type { Viewer } from './live-audiences.ts';
 import { type Ended, Followed } from './live-followed.ts';
 import type { FunctionRunner } from '../runner/runner.ts';

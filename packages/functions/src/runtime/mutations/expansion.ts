@@ -1,9 +1,10 @@
+import type { KernelStateMachine } from '@kimberlite/adapter';
 import { assert, type Caller, encodeUtf8, features, isInForce, type SegmentUnavailable } from '@kimberlite/base';
 import { withoutMicroseconds } from '@kimberlite/client/internal';
 import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
 import { dueTimeId } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
-import type { Body, KernelStateMachine } from '@kimberlite/wire';
+import type { Body } from '@kimberlite/wire';
 import { needsVersion } from '@kimberlite/wire/client';
 import {
   callerOf,

@@ -1,7 +1,7 @@
+import { isHalting, type KernelStateMachine } from '@kimberlite/adapter';
 import { bytesEqual } from '@kimberlite/base';
 import { Fork, type KeptFork, type KernelState, type Parsed } from '@kimberlite/kernel';
 import type { OpInFlight, ProposedOp, ProposedRequest } from '@kimberlite/vsr';
-import { isHalting, type KernelStateMachine } from '@kimberlite/wire';
 
 /** Whether the log will apply the request's commands. */
 export const willApply = ({ isSkipped, isHalted }: ProposedRequest): boolean => isSkipped !== true && isHalted !== true;

@@ -1,7 +1,8 @@
+import { Work } from '@kimberlite/adapter';
 import { err, ok } from '@kimberlite/base';
 import { catchUpTenant, type KernelState, movedProblem, queryTooSlow } from '@kimberlite/kernel';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '@kimberlite/vsr';
-import { encodeQueryAnswer, type QueryCall, readQueryCall, Work } from '@kimberlite/wire';
+import { encodeQueryAnswer, type QueryCall, readQueryCall } from '@kimberlite/wire';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 

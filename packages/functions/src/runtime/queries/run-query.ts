@@ -1,3 +1,4 @@
+import type { Work } from '@kimberlite/adapter';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import {
   callFailure,
@@ -8,7 +9,7 @@ import {
   queryMemoryBytesMax,
   type Source,
 } from '@kimberlite/kernel';
-import type { QueryCall, Work } from '@kimberlite/wire';
+import type { QueryCall } from '@kimberlite/wire';
 import type { CallerOrVisitor } from '../../context.ts';
 import { callerOf, isInternal, isRevokedIn, readsAllTables } from '../callers/callers.ts';
 import { KnownQueries, PausingReader } from '../runner/pausing-reader.ts';

@@ -1,7 +1,8 @@
+import { type UsageMeter, Work } from '@kimberlite/adapter';
 import { type Hasher, ok, slowHandlerMs, utf8Length, type SignIn } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
-import { type AnswerMoment, type UsageMeter, Work } from '@kimberlite/wire';
+import type { AnswerMoment } from '@kimberlite/wire';
 import { z } from 'zod';
 import type { CallTiming, CallerOrVisitor, MutationContext } from '../../context.ts';
 import { mutation } from '../../define-functions.ts';
