@@ -4,8 +4,11 @@ import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig } from 'vitest/config';
 import type { VitestPluginContext } from 'vitest/node';
-import { LongestFirst, timesRecorder } from './test/support/file-times.ts';
-import { sharedPool } from './test/support/shared-pool.ts';
+import { LongestFirst, timesRecorder } from './test/support/runner/file-times.ts';
+import { isQuiet, measuredPool } from './test/support/runner/measured-pool.ts';
+import { overlappingPool, runningMax } from './test/support/runner/overlapping-pool.ts';
+import { Progress } from './test/support/runner/progress.ts';
+import { sharedPool } from './test/support/runner/shared-pool.ts';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
@@ -49,23 +52,32 @@ const workspace = (fromBuild: boolean) => ({
 const propertySeed = `${root}/test/support/property-seed.ts`;
 
 /** Loading the packages takes longer than most files' tests, so files share a process while they leave it clean. */
-const shared = { isolate: false, pool: sharedPool, setupFiles: [propertySeed, `${root}/test/support/report-clean.ts`] };
+const shared = {
+  isolate: false,
+  pool: sharedPool,
+  setupFiles: [propertySeed, `${root}/test/support/runner/report-clean.ts`],
+};
+
+const reporters = [
+  ...(isQuiet ? [new Progress()] : []),
+  ...(process.env['TEST_UPDATE_TIMES'] === '1' ? [timesRecorder] : []),
+];
 
 /** A plugin, because reporters on the command line replace those of the configuration. */
-const recordTimes = {
-  name: 'record-times',
+const addReporters = {
+  name: 'add-reporters',
   configureVitest({ vitest: { config } }: VitestPluginContext): void {
-    if (process.env['UPDATE_TIMES'] === '1' && !config.reporters.includes(timesRecorder))
-      config.reporters.push(timesRecorder);
+    for (const reporter of reporters) if (!config.reporters.includes(reporter)) config.reporters.push(reporter);
   },
 };
 
 function project(name: string, test: { exclude?: string[] } & Record<string, unknown>, fromSource = false) {
   const skipped = process.env['TEST_ALL_CASES'] === '1' ? [] : [named('long')];
   return {
-    plugins: [workspace(!fromSource && process.env['TEST_FROM_BUILD'] === '1'), recordTimes],
+    plugins: [workspace(!fromSource && process.env['TEST_FROM_BUILD'] === '1'), addReporters],
     test: {
       name,
+      pool: measuredPool,
       setupFiles: [propertySeed],
       testTimeout: 120_000,
       hookTimeout: 60_000,
@@ -79,53 +91,36 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
   };
 }
 
-/** A few simulator seeds, and one cluster with functions and live queries through failovers. */
-const smoke = ['test/e2e/sim/campaign.test.ts', 'test/e2e/watch/live-calls.test.ts'];
-
 /** These packages are pure, so their unit tests always share a process. */
 const core = 'packages/{base,language,kernel,vsr,log,host}/test/**/*.test.ts';
 const notUnit = [named('slow'), named('long'), named('mock'), named('alone')];
 
-/** The tools around a cluster. On a slow host, `.ci/run` tests them after everything else. */
-const tools = 'test/e2e/{browser,cli,drills,health,install,kubernetes,react,sim}/**/*.test.ts';
-
 const onHosts = 'test/hosts/**/*.test.ts';
 
-const clusters = { maxWorkers: 2, sequence: { groupOrder: 1 } };
+/** A project says how its files run. `test/src/checks/parts.ts` says which command runs them. */
+const projects = [
+  project('unit-core', { include: [core], exclude: notUnit, isolate: false }),
+  project('unit', { include: ['packages/*/test/**/*.test.ts'], exclude: [core, ...notUnit], ...shared }),
+  // Replacing a module works only on source that Vitest loads itself.
+  project('mocking', { include: [named('mock')] }, true),
+  project('slow', {
+    include: ['packages/*/test/**/*.{slow,long}.test.ts', 'sim/test/**/*.test.ts'],
+    exclude: [named('mock')],
+    ...shared,
+  }),
+  project('end-to-end', {
+    include: ['test/**/*.test.ts'],
+    exclude: [named('alone'), onHosts],
+    pool: overlappingPool,
+    maxWorkers: runningMax,
+    sequence: { groupOrder: 1 },
+  }),
+  project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 2 } }),
+];
 
-/** The tests of `npm test`, `npm run test:rest` and `npm run test:hosts`. */
-const parts = {
-  quick: [
-    project('unit-core', { include: [core], exclude: notUnit, isolate: false }),
-    project('unit', { include: ['packages/*/test/**/*.test.ts'], exclude: [core, ...notUnit], ...shared }),
-    project('smoke', { include: smoke, ...clusters }),
-  ],
-  rest: [
-    // Clusters of real processes. They come first because they often wait, and `.ci/run` starts other tests beside them.
-    project('end-to-end', {
-      include: ['test/**/*.test.ts'],
-      exclude: [named('alone'), onHosts, tools, ...smoke],
-      ...clusters,
-    }),
-    project('tools', { include: [tools], exclude: [named('alone'), ...smoke], ...clusters }),
-    // Replacing a module works only on source that Vitest loads itself.
-    project('mocking', { include: [named('mock')], sequence: { groupOrder: 2 } }, true),
-    project('slow', {
-      include: ['packages/*/test/**/*.{slow,long}.test.ts', 'sim/test/**/*.test.ts'],
-      exclude: [named('mock')],
-      sequence: { groupOrder: 2 },
-      ...shared,
-    }),
-    project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 3 } }),
-  ],
-  // The files share one workstation, which has one lab at a time.
-  hosts: [project('hosts', { include: [onHosts], maxWorkers: 1, testTimeout: 1_800_000, hookTimeout: 600_000 })],
-};
-const part = process.env['TEST_PART'];
+// The files share one workstation, which has one lab at a time.
+const hosts = project('hosts', { include: [onHosts], maxWorkers: 1, testTimeout: 1_800_000, hookTimeout: 600_000 });
 
 export default defineConfig({
-  test: {
-    sequence: { sequencer: LongestFirst },
-    projects: part === 'quick' || part === 'rest' || part === 'hosts' ? parts[part] : [...parts.quick, ...parts.rest],
-  },
+  test: { sequence: { sequencer: LongestFirst }, projects: process.env['TEST_PART'] === 'hosts' ? [hosts] : projects },
 });

@@ -11,36 +11,30 @@ permissions:
 
 jobs:
   check:
-    name: ${{ matrix.name }}
+    name: ${{ matrix.part || matrix.name }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
         include:
-          - name: Upgrades
-            run: npm run test:upgrade
-          - name: Canaries
-            run: npm run sim -- canaries
-          - name: Long tests
-            run: npm run check
-            programs: etcd kubernetes-server=1.34 kubernetes-client=1.34
-          - name: Hosts
-            run: npm run test:hosts
+          - part: 'upgrade-*'
+          - part: 'canaries-*'
+          - part: 'long-*'
+          - part: 'hosts-*'
+          - part: 'drills-*'
+          - part: 'node-20-*'
+          - part: all-cases
+          - part: install
           # Without --seed, the simulator starts at a random one.
           - name: Fresh seeds of the simulator
             run: npm run sim -- --minutes 60 --out failed-seeds
           - name: Fresh seeds of the property tests
             run: PROPERTY_SEED=${{ github.run_number }} npm run test:unit
           # Containment relies on Node's internals, which any release of Node may change.
-          - name: Containment on the oldest Node
-            node: '20'
-            run: npm test -- test/e2e/functions/{containment,late-code,lazy-bodies,out-of-memory,watched-entry}
           - name: Quick tests and containment on the newest Node
             node: current
             run: npm test && npm test -- test/e2e/functions/{containment,late-code,lazy-bodies,out-of-memory,watched-entry}
-          - name: Tarballs
-            run: npm run pack:release && npm run check:git-install
     container:
       image: node:${{ matrix.node || '24' }}-bookworm
       # The test hosts need namespaces, mounts and cgroups.
@@ -52,9 +46,10 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - if: matrix.programs
-        run: micromamba install -y -p "$HOME/.cache/kimberlite-ci-tools" --override-channels -c conda-forge ${{ matrix.programs }}
-      - run: ${{ matrix.run }}
+      - if: matrix.part
+        run: .ci/run '${{ matrix.part }}'
+      - if: matrix.run
+        run: ${{ matrix.run }}
         shell: bash
       - if: failure()
         uses: actions/upload-artifact@v5

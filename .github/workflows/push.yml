@@ -11,36 +11,24 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  quick:
-    name: Quick tests on Node ${{ matrix.node }}
+  part:
+    name: ${{ matrix.part }}
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24]
-    container:
-      image: node:${{ matrix.node }}-bookworm
-      # Without an init process, a killed node would remain as a zombie.
-      options: --init
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - uses: ./.github/actions/prepare
-      - run: npm test
-
-  rest:
-    name: Other tests, shard ${{ matrix.shard }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        shard: [1, 2, 3, 4]
+        include:
+          - part: quick
+          - part: packages
+          - part: clusters
+          - part: tools
+          - part: first-day
+          - part: oldest-node
     container:
       image: node:24-bookworm
-      # The tests of faults mount file systems, and Chromium needs the shared memory.
+      # Without an init process, a killed node would remain as a zombie. The tests of faults mount file systems, and
+      # Chromium needs the shared memory.
       options: --init --privileged --shm-size=4g
     steps:
       - uses: actions/checkout@v5
@@ -48,4 +36,4 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - run: npm run test:rest -- --shard=${{ matrix.shard }}/4
+      - run: .ci/run ${{ matrix.part }}

@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 // Stands behind `npm start`, `npm test` and `npm run build` on a machine that has Node and npm and nothing else.
 // Only node's own modules here: nothing is installed yet when this runs.
-import { runTests } from './run-tests.js';
 import { currentStamp, pendingWork, readStamp, writeStamp } from './stamp.js';
 import { BootstrapError, npmEnvironment, pnpmVersion, root, run } from './tools.js';
 
@@ -76,7 +75,7 @@ function note(line) {
   process.stderr.write(`kimberlite: ${line}\n`);
 }
 
-async function main(verb, rest) {
+function main(verb, rest) {
   switch (verb) {
     case 'build':
       build();
@@ -84,18 +83,19 @@ async function main(verb, rest) {
     case 'prepare':
       prepare();
       return 0;
-    case 'test':
-      return runTests(rest);
+    case 'checks':
+      build();
+      return run(process.execPath, ['test/dist/checks/main.js', ...rest], {});
     default:
       throw new BootstrapError(
         `Unknown step ${verb ?? '(none)'}.`,
-        'Use: node packages/cli/bin/bootstrap.js build|prepare|test',
+        'Use: node packages/cli/bin/bootstrap.js build|prepare|checks',
       );
   }
 }
 
 try {
-  process.exitCode = await main(process.argv[2], process.argv.slice(3));
+  process.exitCode = main(process.argv[2], process.argv.slice(3));
 } catch (error) {
   if (!(error instanceof BootstrapError)) throw error;
   process.stderr.write(`\nkimberlite: ${error.message}\n${error.fix}\n`);

@@ -2,9 +2,8 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { countTests, totalLine } from '../../../test/src/checks/totals.ts';
 // Plain JavaScript without declarations: it runs before anything is installed.
-// @ts-expect-error see above
-import { countTests, totalLine } from '../bin/run-tests.js';
 // @ts-expect-error see above
 import { currentStamp, pendingWork, readStamp, writeStamp } from '../bin/stamp.js';
 // @ts-expect-error see above

@@ -51,6 +51,7 @@ const fixedDates = [
 /** Internal helpers that a release's test imports, and that have moved since. The copy gets their present paths. */
 const movedHelpers = [
   ['test/e2e/security/callers.test.ts', 'src/runtime/run-caller.ts', 'src/runtime/callers/run-caller.ts'],
+  ['packages/cli/test/bootstrap.test.ts', '../bin/run-tests.js', '../../../test/dist/checks/totals.js'],
 ] as const;
 
 /** Numbers that stand for the newest protocol version. The copy gets that of this build. */

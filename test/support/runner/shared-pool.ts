@@ -1,12 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { ForksPoolWorker, type PoolRunnerInitializer, type PoolTask, type WorkerRequest } from 'vitest/node';
+import type { PoolRunnerInitializer, PoolTask, WorkerRequest } from 'vitest/node';
+import { MeasuredWorker } from './measured-pool.ts';
 
 const name = 'shared';
 
 /** A test that measures the heap or counts timers would also see what earlier files have left. */
 const needsNewProcess = /\b(memoryUsage|getHeapStatistics|useFakeTimers)\b/;
 
-class SharedWorker extends ForksPoolWorker {
+class SharedWorker extends MeasuredWorker {
   override readonly name = name;
   /** Whether `report-clean.ts` has found the process clean since its last file started. */
   private isClean = false;
