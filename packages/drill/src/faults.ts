@@ -4,15 +4,12 @@ import type { Load } from './load.ts';
 import type { MixedWorkload } from './mixed/mixed-workload.ts';
 import { type Probe, probeEveryMs } from './probe.ts';
 import type { Rig } from './rig/rig.ts';
-import type { ScenarioName } from './scenario-table.ts';
 import type { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { waitFor } from './wait.ts';
 
 // Defines a drill round, and the faults that only send signals to processes. `scenarios/` has the faults that also need
 // a `Rig`, which controls the nodes' network, disks and clocks.
-
-export type FaultKind = ScenarioName;
 
 export interface Stage {
   readonly cluster: StruckCluster;

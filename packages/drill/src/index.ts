@@ -1,5 +1,5 @@
 export { type FileSystem, fileSystems, obstacleToVolumes } from './rig/volume.ts';
-export type { FaultKind } from './faults.ts';
+export type { FaultKind } from './scenario-table.ts';
 export { compareHashes, type HashesAtOp, type HashStatus, isDiverged } from './hashes.ts';
 export { Load, type LoadOptions, longestGap, type Recorded } from './load.ts';
 export type { Measured, MeasureOptions } from './page/recorder.ts';

@@ -120,4 +120,6 @@ export const scenarios = {
 
 export type ScenarioName = keyof typeof scenarios;
 
+export type FaultKind = ScenarioName;
+
 export const isScenario = (name: string): name is ScenarioName => Object.hasOwn(scenarios, name);

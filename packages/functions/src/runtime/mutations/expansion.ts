@@ -25,7 +25,8 @@ import {
   type Ran,
   RanTimer,
 } from './logged-bodies.ts';
-import { type Call, type Ending, type FunctionRunner, notRun } from '../runner/runner.ts';
+import { type Call, type Ending, notRun } from '../runner/call.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 import { Forecast, willApply } from './forecast.ts';
 
 /** A client's request, and the run of each call in it by the command's index. */

@@ -21,7 +21,8 @@ import {
   guardBytesMax,
   joinCommands,
 } from '@kimberlite/wire';
-import { type Call, type Ending, type FunctionRunner, notRun } from '../runner/runner.ts';
+import { type Call, type Ending, notRun } from '../runner/call.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 
 // Encodes the runs of mutations as the bodies that the primary logs.
 

@@ -14,7 +14,8 @@ import type { CallerOrVisitor } from '../../context.ts';
 import { callerOf, isInternal, isRevokedIn, readsAllTables } from '../callers/callers.ts';
 import { KnownQueries, PausingReader } from '../runner/pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
-import { type Call, type Ending, type FunctionRunner, notRun } from '../runner/runner.ts';
+import { type Call, type Ending, notRun } from '../runner/call.ts';
+import type { FunctionRunner } from '../runner/runner.ts';
 
 export interface AskedQuery {
   /** The state to read. If it is not the replica's newest, `catchUpTenant` must have been called on it. */

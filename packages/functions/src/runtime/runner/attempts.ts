@@ -1,5 +1,5 @@
 import { handlerMsMax } from '../sandbox/limits.ts';
-import type { Call } from './runner.ts';
+import type { Call } from './call.ts';
 
 // The sandbox terminates by the wall clock, which also counts the database's work and the time in which the process was
 // not scheduled. A call that was terminated before its handler had used its own CPU time therefore gets further

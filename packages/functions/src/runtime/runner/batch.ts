@@ -1,7 +1,7 @@
 import { callFailure } from '@kimberlite/kernel';
 import { z } from 'zod';
 import { query } from '../../define-functions.ts';
-import type { Call, Ending } from './runner.ts';
+import type { Call, Ending } from './call.ts';
 
 /** Queries in one batch. They share the time, the reads and the result size of one handler. */
 const batchQueriesMax = 64;

@@ -1,7 +1,7 @@
 import { type Checksum, type SegmentSource, SegmentUnavailable } from '@kimberlite/base';
 import { isSameCall, keptMs } from './attempts.ts';
 import type { SegmentReads } from '../sandbox/ports.ts';
-import type { Call } from './runner.ts';
+import type { Call } from './call.ts';
 
 // A handler cannot pause, so a call that waits too long for the disk is stopped and runs again. It keeps the segments
 // that it has read, so that each attempt gets further however small the cache is.

@@ -1,10 +1,10 @@
 import { type UsageMeter, Work } from '@kimberlite/adapter';
-import { type Hasher, ok, slowHandlerMs, utf8Length, type SignIn } from '@kimberlite/base';
+import { type Hasher, ok, slowHandlerMs, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
-import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import type { AnswerMoment } from '@kimberlite/wire';
+import { isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import { z } from 'zod';
-import type { CallTiming, CallerOrVisitor, MutationContext } from '../../context.ts';
+import type { CallTiming, MutationContext } from '../../context.ts';
 import { mutation } from '../../define-functions.ts';
 import { type Functions, isRejection, type Mutation, type Query } from '../../definition.ts';
 import { editionHas } from '../../editions.ts';
@@ -12,9 +12,10 @@ import { isAsync } from '../../middleware.ts';
 import { writeAnswer } from './answer-writer.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
+import { type Call, type Ending, notRun } from './call.ts';
 import { denialOf, mayCall, timerCaller } from '../callers/callers.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
-import { type CallIdentity, DerivedIds } from '../callers/derived-ids.ts';
+import { DerivedIds } from '../callers/derived-ids.ts';
 import {
   handlerMsMax,
   handlerSlackMs,
@@ -57,47 +58,6 @@ export interface FunctionRunnerOptions {
   readonly meter?: UsageMeter | undefined;
 }
 
-export interface Call {
-  readonly kind: 'mutation' | 'query';
-  readonly tenantId: number;
-  readonly name: string;
-  readonly input: string;
-  readonly caller: CallerOrVisitor;
-  /** The caller's sign-in. A mutation must not run if an earlier one in the log has revoked it. */
-  readonly signIn?: SignIn | undefined;
-  /** Whether the caller may learn why a handler failed. The reason can quote any row of the tenant. */
-  readonly seesReasons: boolean;
-  /** Whether an action or a route calls, so that the function's role does not apply. */
-  readonly isInternal?: boolean;
-  readonly isRevoked?: boolean;
-  /** Whether an input error can list its fields. */
-  readonly listsFields?: boolean;
-  /** The functions that the token is limited to. Admission checks this, except for the parts of a batch. */
-  readonly listed?: readonly string[] | null | undefined;
-  /** Accumulates the cost of all runs of a query. A mutation instead gets a new `Work` for each run. */
-  readonly work?: Work;
-  /**
-   * If set, the ids of the actions that a mutation starts are derived from this identity instead of from the time, so
-   * that a repeated call gives the same ids.
-   */
-  readonly identity?: CallIdentity | undefined;
-  /**
-   * If set, a query's result is encoded directly as an answer with this position and timestamp, instead of as JSON
-   * text.
-   */
-  readonly answersAt?: AnswerMoment | undefined;
-}
-
-/** How a call ended, as a Transaction's `result` and `failure`. */
-export interface Ending {
-  readonly result: string;
-  readonly failure?: CallFailureKind;
-  /** Replaces `result` if the call has `answersAt`, and has succeeded. */
-  readonly answer?: Uint8Array;
-  /** The function did not run to its end, so a timer tries again. */
-  readonly isTerminated?: true;
-}
-
 interface Running {
   readonly call: Call;
   readonly site: string;
@@ -105,9 +65,6 @@ interface Running {
   readonly startedMs: number;
   readonly work: Work;
 }
-
-/** The call has changed nothing, and must run again. */
-export const notRun: Ending = { result: '', failure: 'NotRun' };
 
 /**
  * The built-in mutation `_schedule`, which the SDK's `Tenant.schedule` calls. It runs on the node, because only nodes
