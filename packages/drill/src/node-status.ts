@@ -1,8 +1,6 @@
-import { get as httpGet, type IncomingMessage } from 'node:http';
-import { get as httpsGet } from 'node:https';
-import { text } from 'node:stream/consumers';
+import { askAdminPort } from '@kimberlite/tooling';
 import type { StatusRow } from '@kimberlite/wire';
-import { type ClusterAccess, socketTls } from './cluster-access.ts';
+import type { ClusterAccess } from './cluster-access.ts';
 
 /** A node's status, as served by its admin port. */
 export type NodeStatus = StatusRow & { readonly adminUrl: string };
@@ -19,14 +17,9 @@ export async function askMetric(adminUrl: string, access: ClusterAccess, name: s
 
 async function ask<T>(url: string, { token, tls }: ClusterAccess, parse: (body: string) => T): Promise<T | undefined> {
   try {
-    const headers = token === undefined ? {} : { authorization: `Bearer ${token()}` };
-    const options = { ...socketTls({ tls }), headers, signal: AbortSignal.timeout(1000) };
-    const get = /^https:/i.test(url) ? httpsGet : httpGet;
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      get(url, options, resolve).on('error', reject);
-    });
-    const body = await text(response);
-    return response.statusCode === 200 ? parse(body) : undefined;
+    const request = { token: token?.(), ca: tls?.ca?.(), signal: AbortSignal.timeout(1000), keepsConnection: true };
+    const { status, text } = await askAdminPort(url, request);
+    return status === 200 ? parse(text) : undefined;
   } catch {
     return undefined;
   }

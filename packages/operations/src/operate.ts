@@ -1,13 +1,16 @@
-import { type IncomingMessage, request as httpRequest } from 'node:http';
-import { request as httpsRequest } from 'node:https';
-import { text as readText } from 'node:stream/consumers';
 import { certificateProblem, isInForce, withTls } from '@kimberlite/base';
 import { actionTimeoutMs, requestAction } from '@kimberlite/node';
-import { type AnsweredRow, type Endpoints, fail, isAccessCode, type ReplicaRow, statusOf } from '@kimberlite/tooling';
+import {
+  type AnsweredRow,
+  askAdminPort,
+  type Endpoints,
+  fail,
+  isAccessCode,
+  type ReplicaRow,
+  statusOf,
+} from '@kimberlite/tooling';
 
 // Sends an operator's action to a replica, through the endpoint that reached it or else through its admin port.
-
-const actionHeader = 'x-kimberlite-action';
 
 type Answer = Readonly<Record<string, unknown>>;
 
@@ -49,7 +52,7 @@ export async function askReplica(
   if (relayed.type === 'answered') return relayed.answer;
   if (relayed.type === 'unknown') return { ok: false, reason: `${name} did not answer at ${via}: ${relayed.reason}` };
   if (adminUrl === null) return { ok: false, reason: `${name} advertises no admin port`, again: true };
-  return askAdminPort(endpoints.tls === undefined ? adminUrl : withTls(adminUrl), request, relayed.problems, name);
+  return postAction(endpoints.tls === undefined ? adminUrl : withTls(adminUrl), request, relayed.problems, name);
 }
 
 /** A replica that gave its status, in a cluster with this many members. */
@@ -85,29 +88,17 @@ interface AdminRequest {
   readonly ca: string | undefined;
 }
 
-/**
- * Posts an action to a node's admin port, without following redirects. It avoids `fetch`, which cannot be given a
- * private CA.
- */
-function post(adminUrl: string, { cluster, route, token, ca }: AdminRequest): Promise<IncomingMessage> {
-  const headers = { [actionHeader]: cluster, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
-  const options = { method: 'POST', headers, ca, agent: false, signal: AbortSignal.timeout(actionTimeoutMs) };
-  const send = /^https:/i.test(adminUrl) ? httpsRequest : httpRequest;
-  return new Promise((resolve, reject) => send(`${adminUrl}${route}`, options, resolve).on('error', reject).end());
-}
-
-async function askAdminPort(
+async function postAction(
   adminUrl: string,
-  request: AdminRequest,
+  { cluster, route, token, ca }: AdminRequest,
   earlier: readonly string[],
   name: string,
 ): Promise<Answer> {
   try {
-    const response = await post(adminUrl, request);
-    const text = (await readText(response)).trim();
-    return text.startsWith('{')
-      ? (JSON.parse(text) as Answer)
-      : { ok: false, reason: text || `HTTP ${response.statusCode}` };
+    const request = { token, ca, action: { cluster }, signal: AbortSignal.timeout(actionTimeoutMs) };
+    const answer = await askAdminPort(`${adminUrl}${route}`, request);
+    const text = answer.text.trim();
+    return text.startsWith('{') ? (JSON.parse(text) as Answer) : { ok: false, reason: text || `HTTP ${answer.status}` };
   } catch (error) {
     const reason = error instanceof Error ? (certificateProblem(error) ?? error.message) : String(error);
     return {

@@ -1,3 +1,4 @@
+export * from './cluster/admin-port.ts';
 export * from './cluster/ask.ts';
 export * from './cluster/catalogue.ts';
 export * from './cluster/client-credentials.ts';

@@ -1,8 +1,7 @@
-import { type IncomingMessage, request as httpRequest } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { certificateProblem, frameBytesMax, releaseOfVersion } from '@kimberlite/base';
-import { actionHeader, backupProtocol } from '@kimberlite/node';
-import type { Endpoints } from '@kimberlite/tooling';
+import { backupProtocol } from '@kimberlite/node';
+import { type Endpoints, openAdminRequest, readAdminAnswer } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
 import { ByteQueue } from '../objects/byte-queue.ts';
 
@@ -51,14 +50,7 @@ async function* chunksOf(response: IncomingMessage): AsyncGenerator<Buffer> {
   }
 }
 
-async function bodyOf(response: IncomingMessage): Promise<Uint8Array> {
-  const body = new ByteQueue();
-  for await (const chunk of chunksOf(response)) {
-    body.push(chunk);
-    if (body.length > answerBytesMax) break;
-  }
-  return body.peek(body.length);
-}
+const bodyOf = (response: IncomingMessage): Promise<Uint8Array> => readAdminAnswer(chunksOf(response), answerBytesMax);
 
 /** Rejects with a `SourceError` unless the node accepts the request. */
 async function post(
@@ -68,23 +60,18 @@ async function post(
   signal: AbortSignal,
   content?: string,
 ): Promise<IncomingMessage> {
-  const token = node.endpoints.token?.();
-  const headers = { [actionHeader]: node.cluster, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
-  const options = {
-    method: 'POST',
-    headers,
-    ca: node.endpoints.tls?.ca?.(),
-    agent: false,
+  const { token, tls } = node.endpoints;
+  const request = {
+    token: token?.(),
+    ca: tls?.ca?.(),
+    action: { cluster: node.cluster, content },
     signal,
-    timeout: silenceMsMax,
+    silenceMsMax,
   };
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(parameters)) if (value !== undefined) query.set(name, String(value));
-  const send = /^https:/i.test(node.adminUrl) ? httpsRequest : httpRequest;
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const request = send(`${node.adminUrl}${path}?${query}`, options, resolve);
-    request.on('timeout', () => request.destroy(new Error(`no data for ${silenceMsMax} ms`)));
-    request.on('error', (error) => reject(unavailable(error))).end(content);
+  const response = await openAdminRequest(`${node.adminUrl}${path}?${query}`, request).catch((error: unknown) => {
+    throw unavailable(error);
   });
   if (response.statusCode === 200) return response;
   const body = await bodyOf(response);

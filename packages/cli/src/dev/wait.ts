@@ -1,7 +1,5 @@
-import { get as getPlain, type IncomingMessage } from 'node:http';
-import { get as getSecure } from 'node:https';
-import { json } from 'node:stream/consumers';
 import { protocolVersion } from '@kimberlite/base';
+import { askAdminPort } from '@kimberlite/tooling';
 import type { DevCredentials } from './credentials.ts';
 import type { DevNode } from './layout.ts';
 
@@ -17,15 +15,9 @@ interface Seen {
 async function look(node: DevNode, credentials: DevCredentials | null): Promise<Seen | null> {
   try {
     const signal = AbortSignal.timeout(answerTimeoutMs);
-    const target = { host: '127.0.0.1', port: node.admin, path: '/status', signal };
-    const request =
-      credentials === null
-        ? getPlain(target)
-        : getSecure({ ...target, ca: credentials.ca, headers: { authorization: `Bearer ${credentials.token}` } });
-    const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      request.on('response', resolve).on('error', reject),
-    );
-    return (await json(response)) as Seen;
+    const url = `${credentials === null ? 'http' : 'https'}://127.0.0.1:${node.admin}/status`;
+    const request = { token: credentials?.token, ca: credentials?.ca, signal, keepsConnection: true };
+    return JSON.parse((await askAdminPort(url, request)).text) as Seen;
   } catch {
     return null;
   }

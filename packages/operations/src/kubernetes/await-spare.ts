@@ -1,9 +1,7 @@
 import { readFileSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
-import { get } from 'node:https';
 import { createServer } from 'node:net';
-import { text as readText } from 'node:stream/consumers';
 import type { NodeConfig } from '@kimberlite/node';
+import { askAdminPort } from '@kimberlite/tooling';
 import { pause } from '../operate.ts';
 import { listens } from './peer-probe.ts';
 import { podsMax } from './pod-files.ts';
@@ -74,16 +72,15 @@ const waitingPort = 7031;
 export function ownPod({ advertisedAdmin, replica, tlsCa, failureTimeoutMs }: NodeConfig): StoppingPod {
   const urlOf = (index: number): URL => new URL(String(advertisedAdmin).replace(/-\d\./, `-${index}.`));
   const all = Array.from({ length: podsMax }, (_, index) => index);
-  const fetchText = (index: number, path: string): Promise<string | null> =>
-    new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { ca: tlsCa && readFileSync(tlsCa), agent: false, signal: AbortSignal.timeout(answerMsMax) };
-      get(new URL(path, urlOf(index)), options, resolve).on('error', reject);
-    })
-      .then(async (response) => {
-        const text = await readText(response);
-        return response.statusCode === 200 ? text : null;
-      })
-      .catch(() => null);
+  const fetchText = async (index: number, path: string): Promise<string | null> => {
+    try {
+      const request = { ca: tlsCa && readFileSync(tlsCa, 'utf8'), signal: AbortSignal.timeout(answerMsMax) };
+      const { status, text } = await askAdminPort(new URL(path, urlOf(index)).href, request);
+      return status === 200 ? text : null;
+    } catch {
+      return null;
+    }
+  };
   const server = createServer((socket) => socket.destroy()).on('error', () => {});
   return {
     async need() {

@@ -1,14 +1,10 @@
-import { get as httpGet, type IncomingMessage } from 'node:http';
-import { get as httpsGet } from 'node:https';
 import { withTls } from '@kimberlite/base';
-import type { Endpoints } from '@kimberlite/tooling';
+import { askAdminPort, type Endpoints } from '@kimberlite/tooling';
 import type { NodeEvents } from '@kimberlite/wire';
 import { shareableChecks, shareableEvents, shareableMetrics } from './shareable.ts';
 
 /** The timeout of one request to an admin port. It is generous, because a node that needs a bug report may be slow. */
 const answerTimeoutMs = 5000;
-/** The size limit of a response from an admin port. It is several times the largest listing of a data directory. */
-const answerBytesMax = 16 * 1_048_576;
 
 interface Section {
   readonly name: string;
@@ -47,15 +43,6 @@ const statusMeanings: Readonly<Record<number, string>> = {
 /** `status` is the HTTP status, if the node answered. */
 export type Asked = { readonly value: unknown } | { readonly problem: string; readonly status?: number };
 
-async function readBody(response: IncomingMessage): Promise<string> {
-  let body = '';
-  for await (const chunk of response.setEncoding('utf8')) {
-    body += chunk;
-    if (body.length > answerBytesMax) throw new RangeError('the answer is too large');
-  }
-  return body;
-}
-
 /**
  * Fetches one section from an admin port. Problems are named by a code, never by an error's message, which may quote
  * the answer.
@@ -63,16 +50,11 @@ async function readBody(response: IncomingMessage): Promise<string> {
 async function ask(adminUrl: string, section: Section, { token, tls }: Endpoints): Promise<Asked> {
   const signal = AbortSignal.timeout(answerTimeoutMs);
   try {
-    const url = new URL(`${tls === undefined ? adminUrl : withTls(adminUrl)}/${section.name}`);
-    const headers = section.needsToken && token !== undefined ? { authorization: `Bearer ${token()}` } : {};
-    const get = url.protocol === 'https:' ? httpsGet : httpGet;
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      get(url, { headers, ca: tls?.ca?.(), agent: false, signal }, resolve).on('error', reject);
-    });
-    const body = await readBody(response);
-    const { statusCode = 0 } = response;
-    if (section.statuses.includes(statusCode)) return { value: section.read(body) };
-    return { problem: statusMeanings[statusCode] ?? `HTTP ${statusCode}`, status: statusCode };
+    const url = `${tls === undefined ? adminUrl : withTls(adminUrl)}/${section.name}`;
+    const request = { token: section.needsToken ? token?.() : undefined, ca: tls?.ca?.(), signal };
+    const { status, text } = await askAdminPort(url, request);
+    if (section.statuses.includes(status)) return { value: section.read(text) };
+    return { problem: statusMeanings[status] ?? `HTTP ${status}`, status };
   } catch (error) {
     if (signal.aborted) return { problem: `no answer within ${answerTimeoutMs} ms` };
     return { problem: (error as NodeJS.ErrnoException).code ?? 'the answer cannot be read' };
