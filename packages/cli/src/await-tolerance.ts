@@ -1,6 +1,6 @@
 import { quorumsOf, withTls } from '@kimberlite/base';
-import { newestOf, pause } from '@kimberlite/operations';
-import { type Endpoints, type StatusDocument, statusOf } from '@kimberlite/tooling';
+import { newestOf } from '@kimberlite/operations';
+import { type Endpoints, pollUntil, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { currentTolerance, type Tolerance } from './tolerance.ts';
 
 /**
@@ -51,13 +51,11 @@ export async function awaitTolerance(
   before: StatusDocument,
   { epoch, voters }: Group,
 ): Promise<Tolerance | null> {
-  const until = Date.now() + settleMsMax;
-  for (;;) {
+  const read = async (): Promise<StatusDocument | null> => {
     const status = await statusAfter(endpoints, before);
-    const isLate = Date.now() >= until;
-    const isOfEpoch = status !== null && newestOf(status.replicas).epoch >= epoch;
-    if (isOfEpoch && (isLate || hasSettled(status, voters))) return currentTolerance(status, voters);
-    if (isLate) return null;
-    await pause(pollMs);
-  }
+    return status !== null && newestOf(status.replicas).epoch >= epoch ? status : null;
+  };
+  const timing = { timeoutMs: settleMsMax, everyMs: pollMs };
+  const status = await pollUntil(read, (each) => each !== null && hasSettled(each, voters), timing);
+  return status === null ? null : currentTolerance(status, voters);
 }

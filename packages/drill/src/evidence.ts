@@ -1,8 +1,8 @@
 import { epochOf, formatView } from '@kimberlite/base';
+import { waitFor } from '@kimberlite/tooling';
 import type { Recorded, Span } from './load.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { StruckCluster } from './struck-cluster.ts';
-import { waitFor } from './wait.ts';
 
 // Observations that show that a fault took effect. A drill without them would pass on an undisturbed cluster.
 

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '@kimberlite/tooling';
 import { answering, newProcesses, viewChanged, viewChanges } from './evidence.ts';
 import type { Load } from './load.ts';
 import type { MixedWorkload } from './mixed/mixed-workload.ts';
@@ -6,7 +7,6 @@ import { type Probe, probeEveryMs } from './probe.ts';
 import type { Rig } from './rig/rig.ts';
 import type { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
-import { waitFor } from './wait.ts';
 
 // Defines a drill round, and the faults that only send signals to processes. `scenarios/` has the faults that also need
 // a `Rig`, which controls the nodes' network, disks and clocks.

@@ -34,7 +34,7 @@ export {
   type WorkloadName,
   workloads,
 } from './scenario.ts';
-export { waitFor } from './wait.ts';
+export { waitFor } from '@kimberlite/tooling';
 export { type Evidence, type FinalRow, type FinalState, judge, type Verdict } from './verdict.ts';
 export type { DrillProject, ServedModule } from './application/stage.ts';
 export { type ApplicationOptions, type InvariantResult, WorkloadError } from './application/record.ts';

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, resolve as resolvePath } from 'node:path';
+import { waitFor } from '@kimberlite/tooling';
 import type { ClusterAccess } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, isDiverged, SeenHashes } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
@@ -10,7 +11,6 @@ import { askMetric, askStatus, type NodeStatus, primaryAmong } from './node-stat
 import { type Credentials, createCredentials, createToken } from './rig/credentials.ts';
 import { freePort } from './rig/free-ports.ts';
 import { nodeEnvironment, runCli } from './rig/run-cli.ts';
-import { waitFor } from './wait.ts';
 import { Waker } from './waker.ts';
 
 /** The loopback ports to dial in place of a node's own, which puts a proxy in between. */

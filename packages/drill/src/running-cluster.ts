@@ -1,10 +1,10 @@
 import { readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { clusterStatus, type ErrorCode, KimberliteError, type ReplicaStatus } from '@kimberlite/client';
+import { waitFor } from '@kimberlite/tooling';
 import { type ClusterAccess, dialledUrl } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, SeenHashes } from './hashes.ts';
 import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
-import { waitFor } from './wait.ts';
 import { Waker } from './waker.ts';
 
 export interface RunningClusterOptions {

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterId, op, replicaId, view } from '@kimberlite/base';
 import { nodeCrc32, nodeHasher } from '@kimberlite/node';
+import { waitFor } from '@kimberlite/tooling';
 import { createCodec, type StatusRow } from '@kimberlite/wire';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { RunningCluster } from '../src/running-cluster.ts';
-import { waitFor } from '../src/wait.ts';
 
 const codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
 const row: StatusRow = {

@@ -13,4 +13,5 @@ export * from './failure.ts';
 export * from './interrupt.ts';
 export * from './reporter.ts';
 export * from './sync-path.ts';
+export * from './wait-for.ts';
 export * from './write-atomically.ts';

@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { features, isInForce } from '@kimberlite/base';
 import type { MoveSide, MoveStatus } from '@kimberlite/kernel';
 import {
@@ -8,6 +7,7 @@ import {
   type Endpoints,
   fail,
   isAccessCode,
+  pollUntil,
   reportOf,
   type StatusDocument,
   statusOf,
@@ -42,11 +42,13 @@ const onlyGrowthIsStopped = ({ problem }: StatusDocument): boolean => problem?.e
 
 /** Returns the cluster's status once it can commit, waiting for a failover to end if necessary. */
 async function writableStatus(endpoints: Endpoints): Promise<StatusDocument> {
-  for (const untilMs = performance.now() + connectTimeoutMs; ; await sleep(pollMs)) {
-    const status = await statusOf(endpoints);
-    if (status.canCommit || onlyGrowthIsStopped(status)) return status;
-    if (performance.now() > untilMs) throw fail('ConnectFailed', `${status.problem}.`, 'See `kimberlite status`.');
-  }
+  const isWritable = (status: StatusDocument): boolean => status.canCommit || onlyGrowthIsStopped(status);
+  const status = await pollUntil(() => statusOf(endpoints), isWritable, {
+    timeoutMs: connectTimeoutMs,
+    everyMs: pollMs,
+  });
+  if (!isWritable(status)) throw fail('ConnectFailed', `${status.problem}.`, 'See `kimberlite status`.');
+  return status;
 }
 
 /** Connects to the source or target cluster of a move. The caller must close the returned `client`. */

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { backupProtocol } from '@kimberlite/node';
+import { pollUntil } from '@kimberlite/tooling';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { hasBase } from '../archive/catalog.ts';
 import { SourceError, sendReport } from './node-requests.ts';
@@ -155,8 +155,7 @@ export class MetricsReporter {
       // Stop if a node has answered that another archiver has taken over. An archiver that cannot reach the store has
       // no other way to learn that.
       if (this.isDisplaced) throw takenOver(this.name?.location ?? this.writer.path);
-      const dueMs = performance.now() + reportEveryMs;
-      while (news() === sent && performance.now() < dueMs) await sleep(pollMs, undefined, { signal });
+      await pollUntil(news, (latest) => latest !== sent, { timeoutMs: reportEveryMs, everyMs: pollMs, signal });
       await this.sources.refresh();
     }
   }

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CliFailure, type Endpoints } from '@kimberlite/tooling';
+import { CliFailure, type Endpoints, pollUntil } from '@kimberlite/tooling';
 import type { Destination } from '../store/destination.ts';
 import { keepUnsentOncePassed } from '../store/keep-unsent.ts';
 import { pulseOf, timeoutOf, type Turn } from '../store/lease.ts';
@@ -169,8 +169,7 @@ export class Standby {
       signal.throwIfAborted();
       const sent = news();
       await this.report(false);
-      const dueMs = performance.now() + reportEveryMs;
-      while (news() === sent && performance.now() < dueMs) await sleep(this.pollMs, undefined, { signal });
+      await pollUntil(news, (latest) => latest !== sent, { timeoutMs: reportEveryMs, everyMs: this.pollMs, signal });
     }
   }
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reportOf, syncPath } from '@kimberlite/tooling';
+import { pollUntil, reportOf, syncPath } from '@kimberlite/tooling';
 import type { ArchiveFiles } from '../archive/archive-files.ts';
 import { type Archive, coveredTo, openArchive, timeText } from '../archive/archive.ts';
 import {
@@ -46,14 +46,14 @@ interface Compared {
 }
 
 async function compare({ store }: Destination, spool: Archive, signal: AbortSignal): Promise<Compared> {
-  const endMs = performance.now() + catchUpMsMax;
-  for (;;) {
+  const read = async (): Promise<Contents | null> => {
     const found = await findStored(store, signal);
-    const stored = found?.catalog ? { catalog: found.catalog, files: storedFiles(store, found.files, signal) } : null;
-    const isBehind = stored !== null && lastOpOf(stored.catalog) < lastOpOf(spool.catalog);
-    if (!isBehind || performance.now() >= endMs) return { stored, unsent: await unsentRanges(spool, stored) };
-    await sleep(pollMs, undefined, { signal });
-  }
+    return found?.catalog ? { catalog: found.catalog, files: storedFiles(store, found.files, signal) } : null;
+  };
+  const isBehind = (stored: Contents | null): boolean =>
+    stored !== null && lastOpOf(stored.catalog) < lastOpOf(spool.catalog);
+  const stored = await pollUntil(read, (each) => !isBehind(each), { timeoutMs: catchUpMsMax, everyMs: pollMs, signal });
+  return { stored, unsent: await unsentRanges(spool, stored) };
 }
 
 /** Writes the unsent ranges to an empty directory, with what a restore of them needs from the store. */

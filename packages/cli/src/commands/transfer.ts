@@ -1,5 +1,5 @@
 import { askPrimary, newestOf, pause } from '@kimberlite/operations';
-import { type Endpoints, fail, type StatusDocument, statusOf } from '@kimberlite/tooling';
+import { type Endpoints, fail, pollUntil, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import {
   type ClusterOptions,
@@ -128,11 +128,7 @@ async function awaitContact(endpoints: Endpoints, first: StatusDocument, wanted:
 
 /** Waits for a new primary. Returns `before` on a timeout. */
 async function nextPrimary(endpoints: Endpoints, before: StatusDocument): Promise<StatusDocument> {
-  const until = Date.now() + waitMs;
-  while (Date.now() < until) {
-    const status = await statusOf(endpoints);
-    if (status.primary !== null && status.primary !== before.primary) return status;
-    await pause(lookMs);
-  }
-  return before;
+  const hasNew = ({ primary }: StatusDocument): boolean => primary !== null && primary !== before.primary;
+  const status = await pollUntil(() => statusOf(endpoints), hasNew, { timeoutMs: waitMs, everyMs: lookMs });
+  return hasNew(status) ? status : before;
 }

@@ -1,6 +1,6 @@
 import { type ReleaseAnswer, shortId } from '@kimberlite/node';
-import { newestOf, pause, relayAction } from '@kimberlite/operations';
-import { type AnsweredRow, type Endpoints, fail, statusOf } from '@kimberlite/tooling';
+import { newestOf, relayAction } from '@kimberlite/operations';
+import { type AnsweredRow, type Endpoints, fail, pollUntil, statusOf } from '@kimberlite/tooling';
 import type { NodeEditions } from './edition-warnings.ts';
 
 /** How long a node may take to catch up, unpack, and load a module in two processes. */
@@ -21,17 +21,17 @@ export interface Loaded {
   readonly down: readonly number[];
 }
 
-async function askNode(endpoints: Endpoints, row: AnsweredRow, route: string): Promise<ReleaseAnswer> {
-  for (const untilMs = performance.now() + loadMsMax; ; await pause(pollMs)) {
-    const request = { cluster: row.cluster, route, token: endpoints.token?.(), ca: endpoints.tls?.ca?.() };
-    const relayed = await relayAction({ row, members: row.voters.length }, request);
-    if (relayed.type !== 'answered') {
-      const why = relayed.type === 'unknown' ? relayed.reason : relayed.problems.join('; ');
-      return { ok: false, reason: `it did not answer: ${why}`, again: false };
-    }
-    const answer = relayed.answer as ReleaseAnswer;
-    if (answer.ok || !answer.again || performance.now() > untilMs) return answer;
-  }
+async function askOnce(endpoints: Endpoints, row: AnsweredRow, route: string): Promise<ReleaseAnswer> {
+  const request = { cluster: row.cluster, route, token: endpoints.token?.(), ca: endpoints.tls?.ca?.() };
+  const relayed = await relayAction({ row, members: row.voters.length }, request);
+  if (relayed.type === 'answered') return relayed.answer as ReleaseAnswer;
+  const why = relayed.type === 'unknown' ? relayed.reason : relayed.problems.join('; ');
+  return { ok: false, reason: `it did not answer: ${why}`, again: false };
+}
+
+function askNode(endpoints: Endpoints, row: AnsweredRow, route: string): Promise<ReleaseAnswer> {
+  const isFinal = (answer: ReleaseAnswer): boolean => answer.ok || !answer.again;
+  return pollUntil(() => askOnce(endpoints, row, route), isFinal, { timeoutMs: loadMsMax, everyMs: pollMs });
 }
 
 /**

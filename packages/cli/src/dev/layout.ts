@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isHex128 } from '@kimberlite/base';
 import { isDirectoryLocked } from '@kimberlite/node';
 import { fileNames, portsOf, securityKeys } from '@kimberlite/operations';
-import { type CliFailure, fail, writeAtomically } from '@kimberlite/tooling';
+import { type CliFailure, fail, pollUntil, writeAtomically } from '@kimberlite/tooling';
 import { isDevNodeCount, nodesText } from './node-count.ts';
 import { leavingGraceMs, retryMs } from './ports.ts';
 
@@ -159,15 +159,14 @@ const nodesOfOthers = (directory: string): CliFailure =>
 
 /** Fails if a node is running. With `leaving`, it first waits for the nodes of an earlier run to exit. */
 export async function requireStopped(directory: string, leaving: boolean): Promise<void> {
-  const deadline = performance.now() + (leaving ? leavingGraceMs : 0);
-  for (const name of nodesIn(directory)) {
-    while (await isDirectoryLocked(join(directory, name))) {
-      if (performance.now() >= deadline) {
-        throw fail('DataDirectoryInUse', `A node is running on ${join(directory, name)}.`, 'Stop it first.');
-      }
-      await new Promise((resolve) => setTimeout(resolve, retryMs));
-    }
-  }
+  const paths = nodesIn(directory).map((name) => join(directory, name));
+  const firstLocked = async (): Promise<string | null> => {
+    for (const path of paths) if (await isDirectoryLocked(path)) return path;
+    return null;
+  };
+  const timing = { timeoutMs: leaving ? leavingGraceMs : 0, everyMs: retryMs };
+  const locked = await pollUntil(firstLocked, (path) => path === null, timing);
+  if (locked !== null) throw fail('DataDirectoryInUse', `A node is running on ${locked}.`, 'Stop it first.');
 }
 
 /** Deletes a cluster that was never completely formatted. No node has run there, so no write is lost. */

@@ -1,5 +1,5 @@
 import { createServer } from 'node:net';
-import { fail } from '@kimberlite/tooling';
+import { fail, pollUntil } from '@kimberlite/tooling';
 import type { DevNode } from './layout.ts';
 
 /** How long a start waits for the nodes of a killed `dev`, which stop by themselves. */
@@ -31,17 +31,16 @@ async function firstBusy(nodes: readonly DevNode[]): Promise<{ port: number; use
 
 /** Fails if a port of the cluster is in use. With `leaving`, it first waits for the nodes of an earlier run to exit. */
 export async function requireFreePorts(nodes: readonly DevNode[], leaving: boolean): Promise<void> {
-  const deadline = performance.now() + (leaving ? leavingGraceMs : 0);
-  for (;;) {
-    const busy = await firstBusy(nodes);
-    if (busy === null) return;
-    if (performance.now() >= deadline) {
-      throw fail(
-        'PortBusy',
-        `Port ${busy.port} (for ${busy.use}) is in use by another process.`,
-        `Run \`kimberlite status\` to see whether a cluster is already running. ${otherPort}`,
-      );
-    }
-    await new Promise((resolve) => setTimeout(resolve, retryMs));
-  }
+  const timing = { timeoutMs: leaving ? leavingGraceMs : 0, everyMs: retryMs };
+  const busy = await pollUntil(
+    () => firstBusy(nodes),
+    (found) => found === null,
+    timing,
+  );
+  if (busy === null) return;
+  throw fail(
+    'PortBusy',
+    `Port ${busy.port} (for ${busy.use}) is in use by another process.`,
+    `Run \`kimberlite status\` to see whether a cluster is already running. ${otherPort}`,
+  );
 }

@@ -1,5 +1,5 @@
 import { protocolVersion } from '@kimberlite/base';
-import { askAdminPort } from '@kimberlite/tooling';
+import { askAdminPort, pollUntil } from '@kimberlite/tooling';
 import type { DevCredentials } from './credentials.ts';
 import type { DevNode } from './layout.ts';
 
@@ -34,14 +34,14 @@ export async function clusterAnswers(
     readonly needsNewest: boolean;
   },
 ): Promise<boolean> {
-  const deadline = performance.now() + options.timeoutMs;
-  while (!options.giveUp() && performance.now() < deadline) {
-    const seen = await Promise.all(nodes.map((node) => look(node, options.credentials)));
+  const { timeoutMs, giveUp, credentials, needsNewest } = options;
+  const answers = async (): Promise<boolean> => {
+    if (giveUp()) return false;
+    const seen = await Promise.all(nodes.map((node) => look(node, credentials)));
     const normal = seen.filter(
-      (row) => row?.status === 'normal' && (!options.needsNewest || row.versionInForce === protocolVersion),
+      (row) => row?.status === 'normal' && (!needsNewest || row.versionInForce === protocolVersion),
     );
-    if (normal.length === nodes.length && normal.some((row) => row?.role === 'primary')) return true;
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
-  }
-  return false;
+    return normal.length === nodes.length && normal.some((row) => row?.role === 'primary');
+  };
+  return pollUntil(answers, (hasAnswered) => hasAnswered || giveUp(), { timeoutMs, everyMs: pollMs });
 }

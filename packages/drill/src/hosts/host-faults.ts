@@ -5,6 +5,7 @@ import {
   faultSecondsMax,
   isNetworkFault,
   statesTrouble,
+  waitFor,
 } from '@kimberlite/tooling';
 import { answering, demand, newProcesses, viewChanged, viewChanges } from '../evidence.ts';
 import {
@@ -20,7 +21,6 @@ import {
 import { type NodeStatus, primaryAmong } from '../node-status.ts';
 import type { CustomScenario } from '../scenario.ts';
 import { askIsolated, partitionMsDefault } from '../scenarios/network.ts';
-import { waitFor } from '../wait.ts';
 import { type HostScenario, type HostScenarioName, hostScenarios, minorityOf, targetsOf } from './host-scenarios.ts';
 
 /** Time for a node to start and catch up. */

@@ -1,7 +1,7 @@
 import { connect, type Database, type Tenant } from '@kimberlite/client';
+import { waitFor } from '@kimberlite/tooling';
 import type { ClusterAccess } from '../cluster-access.ts';
 import { readTable, type Recorded } from '../load.ts';
-import { waitFor } from '../wait.ts';
 import { rowName, type Versions } from './change-checker.ts';
 import { Expiries } from './expiries.ts';
 import type { KindVerdict } from './findings.ts';

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntil, waitFor } from '@kimberlite/tooling';
 import type { Injected, Stage } from '../faults.ts';
 import { longestGap, type Span } from '../load.ts';
 import { isHealthy, type NodeWatch, stateOf } from '../page/node-watch.ts';
 import type { Recorder } from '../page/recorder.ts';
 import { withFaults, withProblems } from '../report.ts';
 import type { DrillReport, Fault } from '../scenario.ts';
-import { waitFor } from '../wait.ts';
 import { describeState, describeView, disturbancesIn, episodesOf, stallMsMin, summarise } from './disturbances.ts';
 import { runShellCommand } from './shell-command.ts';
 
@@ -205,6 +205,5 @@ export class Observation {
 }
 
 async function hold(durationMs: number, { signal }: Stage, isOver: () => boolean): Promise<void> {
-  const until = performance.now() + durationMs;
-  while (performance.now() < until && !isOver()) await sleep(tickMs, undefined, { signal });
+  await pollUntil(isOver, Boolean, { timeoutMs: durationMs, everyMs: tickMs, signal });
 }

@@ -1,9 +1,9 @@
 import { formatView } from '@kimberlite/base';
+import { waitFor } from '@kimberlite/tooling';
 import type { ClusterAccess } from '../cluster-access.ts';
 import type { Inject } from '../faults.ts';
 import { primaryAmong } from '../node-status.ts';
 import type { CustomScenario } from '../scenario.ts';
-import { waitFor } from '../wait.ts';
 
 /** Asks the primary to hand over. Resolves to null if it agreed, and otherwise to the reason. */
 export type HandOver = (endpoints: readonly string[], access: ClusterAccess) => Promise<string | null>;

@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { waitFor } from '../wait.ts';
+import { waitFor } from '@kimberlite/tooling';
 
 // `kill -9` loses nothing that a node has written, because the page cache outlives the process. A volume is a real file
 // system in an image file. The image holds only what the file system has sent to its device, so a copy of it is the

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
+import { waitFor } from '@kimberlite/tooling';
 import { answering, answerMsMax, awaitSign, demand, medianWriteMs, newProcesses, viewChanges } from '../evidence.ts';
 import { sleepUntil } from '../faults.ts';
 import { newestCheckpoint, rot, rotLog, rotPack } from '../rig/rot.ts';
-import { waitFor } from '../wait.ts';
 import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 
 // Faults of the primary's disk.

@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import { replicasMax } from '@kimberlite/base';
+import { waitFor } from '@kimberlite/tooling';
 import { answering, answerMsMax, awaitSign, demand, newProcesses } from '../evidence.ts';
 import { acknowledgedMore, successors } from '../faults.ts';
 import type { NodeStatus } from '../node-status.ts';
-import { waitFor } from '../wait.ts';
 import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 
 // Machines come and go, by the CLI commands in docs/operations/membership.md.

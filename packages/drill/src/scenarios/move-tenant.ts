@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { Table } from '@kimberlite/client';
+import { waitFor } from '@kimberlite/tooling';
 import { answerMsMax, demand, newestVersionInForce } from '../evidence.ts';
 import type { ProcessCluster } from '../process-cluster.ts';
 import { runCli } from '../rig/run-cli.ts';
-import { waitFor } from '../wait.ts';
 import { type RiggedInject, type RiggedStage, scratchTable } from './rigged.ts';
 
 // Each round moves the load's tenant to a second cluster and back. The probes stay with the first cluster, so a read

@@ -1,8 +1,8 @@
+import { waitFor } from '@kimberlite/tooling';
 import { answering, answerMsMax, awaitSign, demand, medianWriteMs, viewChanged, viewChanges } from '../evidence.ts';
 import { everyRegisterWritten, probeAt, sleepUntil, type Stage, successors } from '../faults.ts';
 import { meter } from '../rig/network.ts';
 import type { Path } from '../rig/proxy.ts';
-import { waitFor } from '../wait.ts';
 import { caughtUp, insertRecorded, repeat, type RiggedInject, type RiggedStage } from './rigged.ts';
 
 // Faults of the links between nodes. Clients and probes reach every node throughout.

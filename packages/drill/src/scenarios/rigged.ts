@@ -1,8 +1,8 @@
 import { type Database, KimberliteError, type Table } from '@kimberlite/client';
+import { waitFor } from '@kimberlite/tooling';
 import { answerMsMax } from '../evidence.ts';
 import type { Injected, FaultRound, Stage } from '../faults.ts';
 import type { Rig } from '../rig/rig.ts';
-import { waitFor } from '../wait.ts';
 
 // Helpers for the scenarios that need a `Rig`: a cluster whose network, disks and clocks the drill controls.
 

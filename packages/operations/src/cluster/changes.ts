@@ -1,4 +1,4 @@
-import { fail, reportOf, type StatusDocument } from '@kimberlite/tooling';
+import { fail, pollUntil, reportOf, type StatusDocument } from '@kimberlite/tooling';
 import { layout, type Software } from '../hosts/index.ts';
 import type { Cluster, DesiredFile, Effect, MemberState, ServiceState } from './model.ts';
 import { changedKeys, dataDirOf } from './node-files.ts';
@@ -190,10 +190,7 @@ export class MemberChanges {
    * test.
    */
   private async poll(msMax: number, test: (status: StatusDocument | null) => boolean): Promise<StatusDocument | null> {
-    for (const untilMs = this.ports.nowMs() + msMax; ; await this.ports.pause(pollMs)) {
-      const status = await this.status();
-      if (test(status) || this.ports.nowMs() >= untilMs) return status;
-    }
+    return pollUntil(() => this.status(), test, { timeoutMs: msMax, everyMs: pollMs, clock: this.ports });
   }
 
   /**

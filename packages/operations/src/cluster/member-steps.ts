@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { assert, unreachable } from '@kimberlite/base';
-import { fail, type StatusDocument } from '@kimberlite/tooling';
+import { fail, pollUntil, type StatusDocument } from '@kimberlite/tooling';
 import { asUser, kimberlite, layout, runChecked, script } from '../hosts/index.ts';
 import type { Change, NamedReplica } from '../member/changes.ts';
 import { askPrimary } from '../operate.ts';
@@ -34,11 +34,12 @@ export async function awaitStatus(
   msMax: number,
   test: (status: StatusDocument) => boolean,
 ): Promise<StatusDocument | null> {
-  const { ports } = session.observer;
-  for (const untilMs = ports.nowMs() + msMax; ; await ports.pause(pollMs)) {
-    const status = await session.status();
-    if ((status !== null && test(status)) || ports.nowMs() >= untilMs) return status;
-  }
+  const timing = { timeoutMs: msMax, everyMs: pollMs, clock: session.observer.ports };
+  return pollUntil(
+    () => session.status(),
+    (status) => status !== null && test(status),
+    timing,
+  );
 }
 
 export const isRunning = (status: StatusDocument, replica: number): boolean =>

@@ -1,4 +1,4 @@
-import { CliFailure } from '@kimberlite/tooling';
+import { CliFailure, pollUntil } from '@kimberlite/tooling';
 import { configName } from '../directory/cluster-directory.ts';
 import { pairName } from '../directory/credential-files.ts';
 import { type Host, layout } from '../hosts/index.ts';
@@ -71,9 +71,12 @@ async function clear({ observer, observation, messages }: Session, { ssh, addres
   // Clear the host only if it still has this node's configuration, because its ssh name may lead to another machine by
   // now.
   if (config?.['clusterId'] === observation.clusterId && ownAddressIn(config) === address) {
-    const untilMs = ports.nowMs() + leaveMsMax;
-    while ((await control.serviceFacts(layout.node.unit)).isActive && ports.nowMs() < untilMs)
-      await ports.pause(pollMs);
+    const timing = { timeoutMs: leaveMsMax, everyMs: pollMs, clock: ports };
+    await pollUntil(
+      () => control.serviceFacts(layout.node.unit),
+      ({ isActive }) => !isActive,
+      timing,
+    );
     await clearHost(host, dataDirOf(config), messages, await copiedTo(control, directory, config));
   }
   setKnownHost(directory, address, null);
