@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '@kimberlite/base';
 import { type CliFailure, fail } from '@kimberlite/tooling';
 
 /** A request may take this long, plus the time for its bytes on a slow link. */
@@ -101,7 +102,7 @@ export function retrying(subject: string, warn: (text: string) => void): Request
   let warnedAtMs = Number.NEGATIVE_INFINITY;
   return async (signal, bytes, attempt) => {
     let failedAtMs: number | undefined;
-    for (let backoffMs = backoffMsMin; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
+    for (let retries = 0; ; retries++) {
       try {
         const result = await within(answerMsMax + bytes / bytesPerMsMin, signal, attempt);
         hasAnswered = true;
@@ -119,7 +120,8 @@ export function retrying(subject: string, warn: (text: string) => void): Request
           warn(`${problem} Still trying.`);
         }
       }
-      await sleep((backoffMs * (1 + Math.random())) / 2, undefined, { signal });
+      const pauseMs = backoffMs(backoffMsMin, retries, { maxMs: backoffMsMax });
+      await sleep((pauseMs * (1 + Math.random())) / 2, undefined, { signal });
     }
   };
 }

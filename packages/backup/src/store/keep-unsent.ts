@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backoffMs } from '@kimberlite/base';
 import { pollUntil, reportOf, syncPath } from '@kimberlite/tooling';
 import type { ArchiveFiles } from '../archive/archive-files.ts';
 import { type Archive, coveredTo, openArchive, timeText } from '../archive/archive.ts';
@@ -169,9 +170,9 @@ async function hasPassed({ store, access }: Destination, path: string, signal: A
  * nearly always fetches their ops again, so running sooner would leave an unnecessary backup on a node's disk.
  */
 export async function keepUnsentOncePassed(destination: Destination, signal: AbortSignal): Promise<never> {
-  for (let waitMs = retryMsMin; ; await sleep(waitMs, undefined, { signal })) {
+  for (let rounds = 0; ; await sleep(backoffMs(retryMsMin, rounds, { maxMs: retryMsMax }), undefined, { signal })) {
     const paths = setAsideIn(destination.spoolPath);
-    waitMs = paths.length === 0 ? retryMsMin : Math.min(2 * waitMs, retryMsMax);
+    rounds = paths.length === 0 ? 0 : rounds + 1;
     // Count a spool that cannot be read as passed, so that `keepUnsent` runs and reports it.
     const passed = paths.map((path) => hasPassed(destination, path, signal).catch((error) => !isStoreProblem(error)));
     if ((await Promise.all(passed)).every(Boolean) && !signal.aborted)

@@ -1,3 +1,4 @@
+import { backoffMs } from '@kimberlite/base';
 import type { Log } from '@kimberlite/log';
 import type { Message } from '@kimberlite/vsr';
 import type { Ports } from '../context/ports.ts';
@@ -18,7 +19,7 @@ export const logWaitingBytesMax = 33_554_432;
 export class DiskSpaceMonitor {
   private readonly ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>;
   private readonly log: () => Log | undefined;
-  private nextPauseMs = pauseMs;
+  private retries = 0;
   private isDropping = false;
 
   constructor(ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>, log: () => Log | undefined) {
@@ -29,7 +30,7 @@ export class DiskSpaceMonitor {
   /** Call it when the disk becomes full or has space again. */
   changed(full: boolean): void {
     const { journal: logger, timers } = this.ports;
-    this.nextPauseMs = pauseMs;
+    this.retries = 0;
     if (!full) {
       timers.cancel('space');
       return logger.write('info', 'disk space is available again; writes resume', {});
@@ -49,8 +50,7 @@ export class DiskSpaceMonitor {
   }
 
   private arm(): void {
-    this.ports.timers.set('space', this.nextPauseMs);
-    this.nextPauseMs = Math.min(pauseMaxMs, this.nextPauseMs * 2);
+    this.ports.timers.set('space', backoffMs(pauseMs, this.retries++, { maxMs: pauseMaxMs }));
   }
 
   /** Returns false for a prepare while too many bytes wait for the disk. */

@@ -1,3 +1,4 @@
+import { backoffMs } from '@kimberlite/base';
 import type { Log } from '@kimberlite/log';
 import type { Replica } from '@kimberlite/vsr';
 import type { Ports } from '../context/ports.ts';
@@ -6,8 +7,8 @@ import type { Ports } from '../context/ports.ts';
  * The pause between attempts at an erasure doubles within these bounds. Most attempts fail only until a pending write
  * ends, but a few must wait for a repair.
  */
-const retryUsMin = 10_000;
-const retryUsMax = 5_000_000;
+const retryMsMin = 10;
+const retryMsMax = 5000;
 
 /**
  * Completes an erasure of deleted data. Once the replica no longer needs the old ops and checkpoints, it has the log
@@ -17,7 +18,7 @@ export class ErasureMonitor {
   private readonly ports: Pick<Ports, 'journal'>;
   private erasedOp = 0;
   private isBusy = false;
-  private retryUs = retryUsMin;
+  private failures = 0;
   private dueUs = 0;
 
   constructor(ports: Pick<Ports, 'journal'>) {
@@ -31,8 +32,8 @@ export class ErasureMonitor {
     this.isBusy = true;
     log.erase(erasable, (isErased) => {
       this.isBusy = false;
-      this.retryUs = isErased ? retryUsMin : Math.min(retryUsMax, 2 * this.retryUs);
-      this.dueUs = replica.now + this.retryUs;
+      this.failures = isErased ? 0 : this.failures + 1;
+      this.dueUs = replica.now + 1000 * backoffMs(retryMsMin, this.failures, { maxMs: retryMsMax });
       if (!isErased) return;
       this.erasedOp = erasable.op;
       this.ports.journal.write('info', 'erasure complete', { op: erasable.op });

@@ -1,3 +1,4 @@
+import { backoffMs } from '@kimberlite/base';
 import type { MoveStatus } from '@kimberlite/language';
 import { Copier, type Setback, setbackOf } from './copier.ts';
 import {
@@ -41,7 +42,7 @@ export function* moveTenant(plan: MovePlan): Mover {
   if (typeof move !== 'string') return move;
   let fences = 0;
   let rejections = 0;
-  let backoffMs = 0;
+  let pauseMs = 0;
   let cursor: string | null | undefined;
   for (;;) {
     const source = yield* recordAt('source');
@@ -56,18 +57,18 @@ export function* moveTenant(plan: MovePlan): Mover {
         'busy',
         `the copy of tenant ${tenantId} did not become current in ${fences} pauses of ${fenceMs} ms`,
       );
-    if (backoffMs > 0) yield { type: 'wait', ms: backoffMs };
+    if (pauseMs > 0) yield { type: 'wait', ms: pauseMs };
 
     const target = yield* recordAt('target');
     if (target?.cursor !== cursor) rejections = 0;
     cursor = target?.cursor;
-    backoffMs = retryMs * (rejections + 1);
+    pauseMs = retryMs * (rejections + 1);
     // Compare the cluster too. A restore or fork of the source has the same move id, but a different history.
     const isOurs = target?.move === move && target.cluster === plan.source.cluster;
     const copier = isOurs && target.phase === 'arriving' ? new Copier(target) : null;
     let result = copier === null ? yield* prepareTarget(plan, source, target) : yield* copier.catchUp();
     if (copier !== null && result === null) {
-      backoffMs = fenceMs * Math.min(2 ** fences++, backoffFencesMax);
+      pauseMs = backoffMs(fenceMs, fences++, { maxMs: fenceMs * backoffFencesMax });
       result = yield* copier.switchOver(fenceMs);
     }
     if (result !== null && result.type !== 'setback') return result;
