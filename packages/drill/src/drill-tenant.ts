@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import { errorMessage } from '@kimberlite/base/internal';
 import { connect, KimberliteError } from '@kimberlite/client';
 import type { TenantCustody } from '@kimberlite/tooling';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -63,7 +64,7 @@ export class DrillTenant {
       await custody?.release(this.id);
     } catch (error) {
       if (error instanceof KimberliteError && error.code === 'TenantNotFound') return custody?.release(this.id);
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = errorMessage(error);
       const rest = custody === undefined ? 'remove it with DeleteTenant' : 'the hosts will delete it';
       onProgress?.(`the drill's tenant ${this.id} may still exist: ${reason}; ${rest}`);
     }

@@ -1,4 +1,5 @@
 import { epochOf, formatView } from '@kimberlite/base';
+import { errorMessage } from '@kimberlite/base/internal';
 import { waitFor } from '@kimberlite/tooling';
 import type { Recorded, Span } from './load.ts';
 import type { NodeStatus } from './node-status.ts';
@@ -25,7 +26,7 @@ export async function awaitSign<T>(stage: Watched, sign: string, look: () => Pro
     return await waitFor(sign, look, { timeoutMs: answerMsMax, everyMs: 50, ...stage });
   } catch (error) {
     stage.signal?.throwIfAborted();
-    throw new Error(`the fault did not have its expected effect: ${error instanceof Error ? error.message : error}`);
+    throw new Error(`the fault did not have its expected effect: ${errorMessage(error)}`);
   }
 }
 

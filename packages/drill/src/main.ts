@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { errorMessage } from '@kimberlite/base/internal';
 import { describeReport } from './report.ts';
 import { acknowledgedMinDefault, DrillError, roundsDefault, runDrill } from './run-drill.ts';
 import { isScenario, scenarios, workloads } from './scenario.ts';
@@ -69,7 +70,7 @@ async function main(): Promise<number> {
   try {
     given = parse();
   } catch (error) {
-    return misused((error as Error).message);
+    return misused(errorMessage(error));
   }
   const { values, positionals } = given;
   const [name] = positionals;
@@ -105,7 +106,7 @@ async function main(): Promise<number> {
     return report.verdict === 'pass' ? 0 : 1;
   } catch (error) {
     if (!abort.signal.aborted && !(error instanceof DrillError)) throw error;
-    process.stderr.write(`${abort.signal.aborted ? 'interrupted' : (error as Error).message}\n`);
+    process.stderr.write(`${abort.signal.aborted ? 'interrupted' : errorMessage(error)}\n`);
     return 1;
   }
 }

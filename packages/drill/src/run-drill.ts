@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { errorMessage } from '@kimberlite/base/internal';
 import { KimberliteError } from '@kimberlite/client';
 import { WorkloadError } from './application/record.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -47,8 +48,6 @@ export interface DrillOptions
 export const roundsDefault = 3;
 export const acknowledgedMinDefault = 1000;
 
-const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
 /** Thrown when a drill cannot run, so there is no verdict. */
 export class DrillError extends Error {
   override readonly name = 'DrillError';
@@ -85,7 +84,7 @@ export async function runDrill(
     const isEmpty = error instanceof WorkloadError && (!existsSync(directory) || readdirSync(directory).length === 0);
     keep = out !== undefined || !isEmpty;
     const logs = isEmpty ? '' : `\nData and node logs: ${directory}`;
-    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}${logs}`, { cause: error });
+    throw new DrillError(`the drill ${name} could not run: ${errorMessage(error)}${logs}`, { cause: error });
   } finally {
     if (!keep) rmSync(directory, { recursive: true, force: true });
   }
@@ -153,7 +152,7 @@ export async function inOwnTenant(
   } catch (error) {
     const code = error instanceof KimberliteError ? error.code : null;
     if (signal?.aborted === true || code === 'Unauthenticated' || code === 'PermissionDenied') throw error;
-    throw new DrillError(`the drill ${name} could not run: ${reasonOf(error)}`);
+    throw new DrillError(`the drill ${name} could not run: ${errorMessage(error)}`);
   } finally {
     await (isKept ? tenant.keep() : tenant.remove());
   }

@@ -1,3 +1,4 @@
+import { errorMessage } from '@kimberlite/base/internal';
 import { ApplicationLoad } from './application/application-load.ts';
 import type { ApplicationOptions } from './application/record.ts';
 import type { ApplicationStage } from './application/stage.ts';
@@ -252,7 +253,7 @@ async function drillOn(stage: LoadedStage, scenario: CustomScenario, options: Ro
   } catch (error) {
     stage.signal?.throwIfAborted();
     // A cluster that does not recover or answer fails the verdict.
-    troubles.push(error instanceof Error ? error.message : String(error));
+    troubles.push(errorMessage(error));
     final ??= await readAfterFailure(stage);
     // Calls in flight may have taken effect, so the history must record them before it is checked.
     await Promise.all([load.close(), mixed?.close(), stored?.close()]);

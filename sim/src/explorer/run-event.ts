@@ -1,4 +1,5 @@
 import { assert, clusterId, type Hasher, op as toOp, replicaId, unreachable } from '@kimberlite/base';
+import { errorMessage } from '@kimberlite/base/internal';
 import {
   type ClientReply,
   cloneReplica,
@@ -175,7 +176,7 @@ export class EventRunner {
     try {
       effects = step(run.replica, event, isLater(event) ? laterClock : stillClock);
     } catch (error) {
-      throw new PropertyError('assertion', error instanceof Error ? error.message : String(error));
+      throw new PropertyError('assertion', errorMessage(error));
     }
     for (const effect of effects) this.execute(run, effect);
     assert(before.superblock.view <= run.image.superblock.view, 'effects do not touch the disk at once');

@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { errorMessage, formatSize } from '@kimberlite/base/internal';
 import { counted, fail, type Reporter } from '@kimberlite/tooling';
 import {
   buildReport,
@@ -121,7 +122,7 @@ function printTrace(reporter: Reporter, { events }: RecordedRun, what: string): 
 
 function printWritten(reporter: Reporter, written: readonly Written[]): void {
   for (const { what, path, bytes } of written) {
-    reporter.note(`${what}: ${path} (${(bytes / 1024).toFixed(0)} KiB)`);
+    reporter.note(`${what}: ${path} (${formatSize(bytes, { unit: 'KiB', round: 'nearest' })})`);
   }
 }
 
@@ -260,7 +261,7 @@ function readSchedule(path: string): Schedule {
   try {
     json = readFileSync(path, 'utf8');
   } catch (error) {
-    throw fail('NoSchedule', `${path} cannot be read: ${error instanceof Error ? error.message : String(error)}.`);
+    throw fail('NoSchedule', `${path} cannot be read: ${errorMessage(error)}.`);
   }
   const parsed = parseRunSchedule(json);
   if (parsed.ok) return parsed.value;

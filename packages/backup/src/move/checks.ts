@@ -1,3 +1,4 @@
+import { formatSize } from '@kimberlite/base/internal';
 import type { backupProtocol } from '@kimberlite/node';
 
 /** What a move needs to know about one node. */
@@ -23,7 +24,7 @@ const skewMsMax = 500;
 /** Disk space needed for each byte of data, since packs can take twice the size of their data. */
 const diskPerByte = 2;
 
-const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+const mebibytes = (bytes: number): string => formatSize(bytes, { round: 'tenths' });
 
 const ca: Check = (from, to) => [
   to.root !== null &&

@@ -43,10 +43,8 @@ const onlyGrowthIsStopped = ({ problem }: StatusDocument): boolean => problem?.e
 /** Returns the cluster's status once it can commit, waiting for a failover to end if necessary. */
 async function writableStatus(endpoints: Endpoints): Promise<StatusDocument> {
   const isWritable = (status: StatusDocument): boolean => status.canCommit || onlyGrowthIsStopped(status);
-  const status = await pollUntil(() => statusOf(endpoints), isWritable, {
-    timeoutMs: connectTimeoutMs,
-    everyMs: pollMs,
-  });
+  const timing = { timeoutMs: connectTimeoutMs, everyMs: pollMs };
+  const status = await pollUntil(() => statusOf(endpoints), isWritable, timing);
   if (!isWritable(status)) throw fail('ConnectFailed', `${status.problem}.`, 'See `kimberlite status`.');
   return status;
 }

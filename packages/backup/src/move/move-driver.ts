@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { unreachable } from '@kimberlite/base';
+import { formatSize } from '@kimberlite/base/internal';
 import type {
   KernelError,
   MoveAnswer,
@@ -198,7 +199,7 @@ export class MoveDriver {
   private progressText(): string {
     const { copiedRows = 0, totalRows = 0, pendingChanges = 0 } = this.read ?? {};
     const [copied, total, pending] = [copiedRows, totalRows, pendingChanges].map((n) => n.toLocaleString('en-US'));
-    return `${copied} of ${total} rows, ${(this.figures.bytes / 2 ** 20).toFixed(1)} MiB sent, ${pending} changes behind`;
+    return `${copied} of ${total} rows, ${formatSize(this.figures.bytes, { round: 'tenths' })} sent, ${pending} changes behind`;
   }
 }
 

@@ -1,3 +1,4 @@
+import { errorMessage } from '@kimberlite/base/internal';
 import type { backupProtocol, LoadedMachine } from '@kimberlite/node';
 import type { Archive } from '../archive/archive.ts';
 import {
@@ -93,7 +94,7 @@ async function checkNext({ writer, machine, signal }: Verifying, { beforeOp }: P
     return { problems, op: remaining.length > 0 ? base.op : null };
   } catch (error) {
     if (!failedWith(error, 'BackupDamaged')) throw error;
-    return { problems: [{ file: catalogObject, offset: 0, message: (error as Error).message }], op: null };
+    return { problems: [{ file: catalogObject, offset: 0, message: errorMessage(error) }], op: null };
   }
 }
 

@@ -1,5 +1,6 @@
 import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { join, sep } from 'node:path';
+import { errorMessage } from '@kimberlite/base/internal';
 import { nodeHasher } from '@kimberlite/node';
 import { fail, UsageFailure } from '@kimberlite/tooling';
 import { isArchive } from '../archive/catalog.ts';
@@ -40,7 +41,7 @@ function createPrivate(path: string): void {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
   } catch (error) {
-    throw fail('CannotWrite', `The spool cannot be created: ${(error as Error).message}.`, fix);
+    throw fail('CannotWrite', `The spool cannot be created: ${errorMessage(error)}.`, fix);
   }
   const stats = lstatSync(path);
   if (!stats.isDirectory() || stats.uid !== (process.getuid?.() ?? stats.uid))

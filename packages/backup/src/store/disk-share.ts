@@ -5,6 +5,7 @@
 
 import { statfsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatSize } from '@kimberlite/base/internal';
 import { fail } from '@kimberlite/tooling';
 import type { Destination } from './destination.ts';
 import { firstOf } from './tasks.ts';
@@ -52,7 +53,7 @@ export function withinDiskShare<T>(
   const shareBytes = usableBytes(disk, freeBytes);
   const watch = async (stop: AbortSignal): Promise<never> => {
     while (freeBytes - freeBytesAt(disk.spoolPath) <= shareBytes) await sleep(pollMs, undefined, { signal: stop });
-    const problem = `It needs more than the ${Math.floor(shareBytes / 2 ** 20)} MiB that ${disk.spoolPath} can spare beside a node.`;
+    const problem = `It needs more than the ${formatSize(shareBytes, { round: 'down' })} that ${disk.spoolPath} can spare beside a node.`;
     throw fail('DiskLow', problem, 'Free space, or enlarge the disk.');
   };
   return firstOf(signal, [work, watch]);

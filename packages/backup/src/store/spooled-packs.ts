@@ -1,5 +1,6 @@
 import { rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
+import { formatSize } from '@kimberlite/base/internal';
 import { ArchiveDamage, type ArchiveFiles, checkPack } from '../archive/archive-files.ts';
 import { type BaseSegments, type Catalog, type Pack, packFileName } from '../archive/catalog.ts';
 import { UnreadableObject } from '../objects/object-store.ts';
@@ -74,7 +75,7 @@ export async function hasSpaceToShare(spool: Spool, { bytes, packs }: BaseSegmen
   let lackingBytes = bytes * growthMax - usableBytes({ ...spool.destination, spoolPath: spool.path });
   for (const pack of packs) lackingBytes += pack.bytes - ((await spool.local.size(packFileName(pack))) ?? 0);
   if (lackingBytes <= 0) return true;
-  const fix = `Free ${Math.ceil(lackingBytes / 2 ** 20)} MiB there, or choose another --spool-dir.`;
+  const fix = `Free ${formatSize(lackingBytes)} there, or choose another --spool-dir.`;
   spool.destination.warn(`${spool.path} has no space for two bases, so the new one is transferred in full. ${fix}`);
   return false;
 }

@@ -1,4 +1,5 @@
 import { epochOf, escapeControls, formatView, viewInEpoch } from '@kimberlite/base';
+import { formatSize } from '@kimberlite/base/internal';
 import { conditionOf, type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { type ClusterWarning, clusterWarnings, describeAgreement, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
@@ -42,11 +43,9 @@ type ReachableRow = Extract<ReplicaRow, { reachable: true }>;
  */
 const isBlanked = (row: ReplicaRow): boolean => row.reachable && row.pid === 0;
 
-const megabytes = (bytes: number): string => `${(bytes / 1_048_576).toFixed(1)} MiB`;
-
 function diskShown({ colors }: Terminal, row: ReplicaRow & { reachable: true }): string {
   const { diskUsedBytes, diskRoom, damageFound, damageRepaired } = row;
-  const used = isBlanked(row) ? '–' : megabytes(diskUsedBytes);
+  const used = isBlanked(row) ? '–' : formatSize(diskUsedBytes, { round: 'tenths' });
   const open = damageFound - damageRepaired;
   if (open > 0) return colors.red(`${used}, ${open} damaged`);
   if (diskRoom === 'enough') return used;

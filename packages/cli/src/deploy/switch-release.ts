@@ -1,3 +1,4 @@
+import { formatSize } from '@kimberlite/base/internal';
 import type { Database } from '@kimberlite/client';
 import { type Head, type PackedRelease, releasesKept, shortId } from '@kimberlite/node';
 import { CliFailure, type Endpoints, fail, reportOf } from '@kimberlite/tooling';
@@ -92,7 +93,7 @@ export async function switchRelease({ client, endpoints, release, migrate, repor
   let outcome = 'This deploy has changed nothing.';
   try {
     const uploadedBytes = release === null ? 0 : await store.upload(release);
-    if (release !== null) report(`Uploaded ${Math.ceil(uploadedBytes / 1024)} KiB that the cluster lacked.`);
+    if (release !== null) report(`Uploaded ${formatSize(uploadedBytes, { unit: 'KiB' })} that the cluster lacked.`);
     const { position } = store;
     const trial = await awaitLoaded(endpoints, id, position);
     report(`The nodes have loaded release ${shortId(id)} on trial.`);

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { errorMessage } from '@kimberlite/base/internal';
 import { decodeTextFile } from '@kimberlite/node';
 import { parse } from 'dotenv';
 import { placeholderIn } from '../placeholders.ts';
@@ -37,7 +38,7 @@ export function applyEnvFile(path: string, environment: NodeJS.ProcessEnv): stri
     if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return null;
     text = decodeTextFile(readFileSync(path));
   } catch (error) {
-    return `Cannot read ${path} (${(error as Error).message}); continuing without its variables.`;
+    return `Cannot read ${path} (${errorMessage(error)}); continuing without its variables.`;
   }
   const { used, skipped, warnings } = parseEnvFile(text, (name) => environment[name] === undefined);
   Object.assign(environment, Object.fromEntries(used));

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorMessage } from '@kimberlite/base/internal';
 import { type OutputCursor, type OutputEntry, readLogs } from '@kimberlite/node';
 import { type Endpoints, fail, type ReplicaRow, statusOf } from '@kimberlite/tooling';
 
@@ -100,8 +101,7 @@ export class LogFollower {
         if (!answer.hasMore) await sleep(pauseMs.read, undefined, { signal });
       }
     } catch (error) {
-      if (!signal.aborted && !this.absent.has(replica))
-        note(`node ${replica} cannot be read: ${(error as Error).message}`);
+      if (!signal.aborted && !this.absent.has(replica)) note(`node ${replica} cannot be read: ${errorMessage(error)}`);
       this.absent.add(replica);
     } finally {
       this.reading.delete(replica);

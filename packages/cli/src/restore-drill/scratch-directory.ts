@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { formatSize } from '@kimberlite/base/internal';
 import { fail, reportOf } from '@kimberlite/tooling';
 
 /**
@@ -10,7 +11,6 @@ import { fail, reportOf } from '@kimberlite/tooling';
 const removeWhenAlone = 'read -r _; rm -rf -- "$1"; sleep 10; rm -rf -- "$1"';
 
 const fix = 'Free space, or choose another directory with --spool-dir.';
-const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1_048_576)} MiB`;
 
 /**
  * Runs `work` with a directory that only this user can enter. It is removed however the process ends, even by kill -9.
@@ -47,6 +47,6 @@ export async function withScratchDirectory<T>(parent: string, work: (path: strin
 export function requireSpace(directory: string, bytes: number): void {
   const { bavail, bsize } = statfsSync(directory);
   if (bavail * bsize >= bytes) return;
-  const problem = `The scratch cluster needs at least ${mebibytes(bytes)}, but ${directory} has ${mebibytes(bavail * bsize)} free.`;
+  const problem = `The scratch cluster needs at least ${formatSize(bytes)}, but ${directory} has ${formatSize(bavail * bsize)} free.`;
   throw fail('DiskFull', problem, fix);
 }

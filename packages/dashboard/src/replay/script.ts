@@ -1,4 +1,5 @@
 import { crc32, sha256Hasher } from '@kimberlite/base';
+import { errorMessage } from '@kimberlite/base/internal';
 import { type InspectOptions, type LogReader, openLogReader } from '@kimberlite/log';
 import { decodeDurableState } from '@kimberlite/vsr';
 import { compareHash, type Said } from './compare-hash.ts';
@@ -96,7 +97,7 @@ byId('directory').addEventListener('change', (event) => {
   // One replay at a time, or the verdict on one directory could be mistaken for another's.
   chooser.disabled = true;
   replay(files)
-    .catch((error: unknown) => say('bad', error instanceof Error ? error.message : String(error)))
+    .catch((error: unknown) => say('bad', errorMessage(error)))
     .finally(() => {
       chooser.disabled = false;
     });

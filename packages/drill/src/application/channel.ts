@@ -1,4 +1,5 @@
 // The calls between the drill and the process that runs a workload module.
+import { errorMessage } from '@kimberlite/base/internal';
 import type { Holder } from './stage.ts';
 import type { InvariantResult, Standstill, UserCall } from './record.ts';
 
@@ -94,7 +95,7 @@ export function openChannel<Other extends Methods>(port: Port, own: Methods): As
       try {
         send({ id, value: await own[message.name]?.(...message.args) });
       } catch (error) {
-        send({ id, error: error instanceof Error ? error.message : String(error) });
+        send({ id, error: errorMessage(error) });
       }
       return;
     }

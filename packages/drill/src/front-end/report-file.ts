@@ -1,13 +1,12 @@
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { errorMessage } from '@kimberlite/base/internal';
 import { type Page, renderPage } from '../index.ts';
 import { fail } from '@kimberlite/tooling';
 import { hasApplication } from './application.ts';
 import type { DrillEnvironment } from './environment.ts';
 import { type DrillFlags, rateOf } from './flags.ts';
 import { ignoresEndpoints, notTested } from './tested.ts';
-
-const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** The file of `--report`. */
 export class ReportFile {
@@ -29,7 +28,7 @@ export class ReportFile {
       if (isNew) rmSync(this.path);
     } catch (error) {
       const fix = 'Pass --report a writable file in an existing directory.';
-      throw fail('ReportNotWritable', `Cannot write the report: ${reasonOf(error)}.`, fix);
+      throw fail('ReportNotWritable', `Cannot write the report: ${errorMessage(error)}.`, fix);
     }
   }
 
@@ -40,7 +39,7 @@ export class ReportFile {
       writeFileSync(this.path, page);
       return null;
     } catch (error) {
-      return reasonOf(error);
+      return errorMessage(error);
     }
   }
 }

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { errorMessage } from '@kimberlite/base/internal';
 import { pollUntil, waitFor } from '@kimberlite/tooling';
 import type { Injected, Stage } from '../faults.ts';
 import { longestGap, type Span } from '../load.ts';
@@ -140,7 +141,7 @@ export class Observation {
     try {
       await runShellCommand(command, { name: 'the repair command', variables });
     } catch (error) {
-      const problem = error instanceof Error ? error.message : String(error);
+      const problem = errorMessage(error);
       // Print the problem now too, because an aborted drill has no report.
       this.say(problem);
       this.problems.push(problem);

@@ -2,6 +2,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdir, mkdtemp, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { errorMessage } from '@kimberlite/base/internal';
 import { waitFor } from '@kimberlite/tooling';
 
 // `kill -9` loses nothing that a node has written, because the page cache outlives the process. A volume is a real file
@@ -136,7 +137,7 @@ export async function obstacleToVolumes(fileSystem: FileSystem = 'ext4'): Promis
     await (await Volume.create(join(directory, 'trial'), fileSystem)).close();
     return null;
   } catch (error) {
-    return `it cannot mount ${fileSystem} here (${error instanceof Error ? error.message : String(error)})`;
+    return `it cannot mount ${fileSystem} here (${errorMessage(error)})`;
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

@@ -1,3 +1,4 @@
+import { formatSize } from '@kimberlite/base/internal';
 import { answering, awaitSign, newProcesses, viewChanges, newestVersionInForce } from '../evidence.ts';
 import { acknowledgedMore, successors } from '../faults.ts';
 import type { NodeStatus } from '../node-status.ts';
@@ -48,7 +49,7 @@ export const coldStart: RiggedInject = async (stage) => {
   );
   const took = `the first new write was acknowledged ${(first.returnedAt - startedAt).toFixed(0)} ms after the start`;
   const evidence = async () =>
-    `with ${(dataBytes / 2 ** 20).toFixed(0)} MiB of rows, ${took}; ${await newProcesses(stage, before, replicas)}`;
+    `with ${formatSize(dataBytes, { round: 'nearest' })} of rows, ${took}; ${await newProcesses(stage, before, replicas)}`;
   return { replicas, at, repair: nothingToRepair, evidence };
 };
 

@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatSize } from '@kimberlite/base/internal';
 import { answering, awaitSign, highestView, newestVersionInForce, newProcesses } from '../evidence.ts';
 import { primaryLast, roll } from './restarts.ts';
 import { repeat, type RiggedInject, type RiggedStage } from './rigged.ts';
 import { signInOf } from './web-flood-sign-in.ts';
-import { deploy, mailed, mebibyte, residentBytesMax, tenants } from './web-flood-site.ts';
+import { deploy, mailed, residentBytesMax, tenants } from './web-flood-site.ts';
 import { Users } from './web-flood-users.ts';
 import { Visitors } from './web-flood-visitors.ts';
 
@@ -26,7 +27,6 @@ export interface Flooded {
 }
 
 const sampleMs = 500;
-const inMiB = (bytes: number): string => `${Math.ceil(bytes / mebibyte)} MiB`;
 
 export function judgeFlood(flooded: Flooded): string[] {
   const { failures, wrongAnswers, orders, mails, viewChanges, endedProcesses, residentBytes } = flooded;
@@ -43,7 +43,7 @@ export function judgeFlood(flooded: Flooded): string[] {
     after > 1 && `the view changed ${after} times with the primary's restart`,
     endedProcesses > 0 && `a process of the routes ended ${endedProcesses} time(s)`,
     residentBytes.includes(0) && `node ${residentBytes.indexOf(0)} never reported its memory`,
-    mostBytes > residentBytesMax && `a node took ${inMiB(mostBytes)} (limit ${inMiB(residentBytesMax)})`,
+    mostBytes > residentBytesMax && `a node took ${formatSize(mostBytes)} (limit ${formatSize(residentBytesMax)})`,
   ].filter((problem) => problem !== false);
 }
 
@@ -129,7 +129,7 @@ export const webFlood: RiggedInject = async (stage) => {
     signIn === null
       ? 'sign-in was left out: install better-auth 1.7 beside Kimberlite'
       : `${users.signIns} sign-ins succeeded`,
-    `a node took at most ${inMiB(Math.max(...residentBytes))}`,
+    `a node took at most ${formatSize(Math.max(...residentBytes))}`,
     `view changes: ${viewChanges.before + viewChanges.after}`,
   ].join('; ');
   if (problems.length > 0) throw new Error([...problems, found].join('; '));

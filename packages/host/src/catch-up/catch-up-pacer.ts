@@ -1,3 +1,4 @@
+import { formatSize } from '@kimberlite/base/internal';
 import { checkpointsLag, type Message, type Replica } from '@kimberlite/vsr';
 import { lagOpsMax, type StatusWarning } from '@kimberlite/wire';
 import { LogGaps } from './log-gaps.ts';
@@ -67,7 +68,7 @@ export class CatchUpPacer {
   warnings(): readonly StatusWarning[] {
     const limit = this.serving?.policy.limit ?? null;
     if (limit === null) return [];
-    const rate = `${Math.round(100 * limit.share)}% of their rate (${Math.ceil(limit.bytesPerSecond / 1024)} KiB/s)`;
+    const rate = `${Math.round(100 * limit.share)}% of their rate (${formatSize(limit.bytesPerSecond, { unit: 'KiB' })}/s)`;
     const message = `writes are limited to ${rate} so that replica ${limit.voter} can catch up. This ends by itself; if it recurs, check that node's CPU, disk and links`;
     return [{ code: 'writes-paced', message }];
   }

@@ -7,6 +7,7 @@
 
 import type { HeapModel, RequestGrowth } from '@kimberlite/adapter';
 import { isInForce } from '@kimberlite/base';
+import { formatSize } from '@kimberlite/base/internal';
 import type { ClientRequest, FullHeap, Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../context/ports.ts';
@@ -14,7 +15,6 @@ import {
   admittingCalls,
   isPaged,
   knowsBudget,
-  mebibytes,
   type MemberLimit,
   type Meter,
   type PeerLimits,
@@ -152,9 +152,9 @@ export class HeapMeter<State> implements Meter<State> {
 
   describeShortage(neededBytes = 0): string {
     const heap = `the heap of replica ${this.smallest.replica}`;
-    const problem = this.isFull ? `${heap} is full` : `${heap} cannot hold ${mebibytes(neededBytes)} MiB more`;
+    const problem = this.isFull ? `${heap} is full` : `${heap} cannot hold ${formatSize(neededBytes)} more`;
     const percent = Math.round(100 * (this.isFull ? heapShares.full : heapShares.ceiling));
-    const use = `data takes ${mebibytes(this.last.liveBytes)} of ${mebibytes(this.smallest.bytes)} MiB, and growth stops at ${percent}%`;
+    const use = `data takes ${formatSize(this.last.liveBytes, { showsUnit: false })} of ${formatSize(this.smallest.bytes)}, and growth stops at ${percent}%`;
     const { shrinkAdvice = 'drop tables, lower cacheBytes' } = this.options.model;
     return `${problem}: ${use}; ${shrinkAdvice} or restart the nodes with a larger --max-old-space-size`;
   }
@@ -168,8 +168,8 @@ export class HeapMeter<State> implements Meter<State> {
     const heldBytes = isCache ? this.options.cacheBytes() : budgetBytes;
     if (!knowsBudget(replica) || heldBytes * heapPerBudgetByte <= limitBytes) return warnings;
     const message =
-      `a heap of ${mebibytes(limitBytes)} MiB may not hold the ${isCache ? 'cache' : 'budget'} of ${mebibytes(heldBytes)} MiB; ` +
-      `set NODE_OPTIONS=--max-old-space-size=${mebibytes(heldBytes * heapPerBudgetByte)} or lower ` +
+      `a heap of ${formatSize(limitBytes)} may not hold the ${isCache ? 'cache' : 'budget'} of ${formatSize(heldBytes)}; ` +
+      `set NODE_OPTIONS=--max-old-space-size=${formatSize(heldBytes * heapPerBudgetByte, { showsUnit: false })} or lower ` +
       (isPaged(replica) ? 'cacheBytes' : 'the budget with SetBudget');
     return [...warnings, { code: 'budget-exceeds-heap', message }];
   }

@@ -52,7 +52,6 @@ export const isPaged = <State>({ machine, versions }: Replica<State>): boolean =
   machine.segmented !== undefined && isInForce('segments', versions.inForce);
 
 export const mebibyte = 1_048_576;
-export const mebibytes = (bytes: number): number => Math.ceil(bytes / mebibyte);
 
 /**
  * Exempts mutation calls from the refusal of growth when a resource is full. A mutation might only delete data, so the

@@ -6,13 +6,13 @@
 
 import type { HeapModel, RequestGrowth } from '@kimberlite/adapter';
 import { isInForce } from '@kimberlite/base';
+import { formatSize } from '@kimberlite/base/internal';
 import { type ClientRequest, type Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
 import {
   isPaged,
   knowsBudget,
   mebibyte,
-  mebibytes,
   type MemberLimit,
   type Meter,
   type PeerLimits,
@@ -142,9 +142,9 @@ export class ResidentMeter<State> implements Meter<State> {
 
   describeShortage(neededBytes = 0): string {
     const memory = `the memory of replica ${this.smallest.replica}`;
-    const problem = this.isFull ? `${memory} is full` : `${memory} cannot hold ${mebibytes(neededBytes)} MiB more`;
-    const limit = `${mebibytes(this.smallest.bytes)} MiB of memory hold ${Math.floor(this.fullBytes / mebibyte)} MiB`;
-    return `${problem}: data takes ${mebibytes(this.usedBytes)} MiB, and ${limit}; delete rows, lower the budget with SetBudget or add memory`;
+    const problem = this.isFull ? `${memory} is full` : `${memory} cannot hold ${formatSize(neededBytes)} more`;
+    const limit = `${formatSize(this.smallest.bytes)} of memory hold ${formatSize(this.fullBytes, { round: 'down' })}`;
+    return `${problem}: data takes ${formatSize(this.usedBytes)}, and ${limit}; delete rows, lower the budget with SetBudget or add memory`;
   }
 
   private cacheWarnings(replica: Replica<State>): readonly StatusWarning[] {
@@ -153,8 +153,8 @@ export class ResidentMeter<State> implements Meter<State> {
     const neededBytes = cachedBytes + besideCacheBytes + tableBytes();
     if (!knowsBudget(replica) || neededBytes <= limitBytes) return [];
     const message =
-      `${mebibytes(limitBytes)} MiB of memory may not hold a cache of ${mebibytes(cachedBytes)} MiB; ` +
-      `give the node ${mebibytes(neededBytes)} MiB or lower cacheBytes`;
+      `${formatSize(limitBytes)} of memory may not hold a cache of ${formatSize(cachedBytes)}; ` +
+      `give the node ${formatSize(neededBytes)} or lower cacheBytes`;
     return [{ code: 'budget-exceeds-memory', message }];
   }
 
@@ -169,9 +169,9 @@ export class ResidentMeter<State> implements Meter<State> {
     const holdsUpdates = wantedBytes <= limitBytes || usedBytes < nearlyFullShare * budgetBytes;
     if (!knowsBudget(replica) || (holdsBudget && holdsUpdates)) return warnings;
     const message =
-      `${mebibytes(limitBytes)} MiB of memory may not hold the budget of ${mebibytes(budgetBytes)} MiB` +
+      `${formatSize(limitBytes)} of memory may not hold the budget of ${formatSize(budgetBytes)}` +
       `${holdsBudget ? ' under sustained updates' : ''}; ` +
-      `give the node ${mebibytes(wantedBytes)} MiB or lower the budget with SetBudget`;
+      `give the node ${formatSize(wantedBytes)} or lower the budget with SetBudget`;
     return [...warnings, { code: 'budget-exceeds-memory', message }];
   }
 }

@@ -5,9 +5,10 @@
 // For example, if three voters have 500, 300 and 0 MiB to spare, the data may grow by about 300 MiB.
 
 import type { RequestGrowth } from '@kimberlite/adapter';
+import { formatSize } from '@kimberlite/base/internal';
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
-import { admittingCalls, isPaged, mebibyte, mebibytes, type MemberLimit, type Meter } from './meter.ts';
+import { admittingCalls, isPaged, mebibyte, type MemberLimit, type Meter } from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
 import { QuorumSpace, type VoterVitals } from './quorum-space.ts';
 import { SpaceCleanup, type SpaceCleanupOptions } from './space-cleanup.ts';
@@ -82,7 +83,7 @@ export class SpaceMeter<State> implements Meter<State> {
   }
 
   describeShortage(neededBytes = 0): string {
-    const problem = this.isFull ? 'is nearly full' : `cannot hold ${mebibytes(neededBytes)} MiB more`;
+    const problem = this.isFull ? 'is nearly full' : `cannot hold ${formatSize(neededBytes)} more`;
     return `the disk of replica ${this.limiting.replica} ${problem}, and no majority has more space; delete rows, drop tables or enlarge the volumes`;
   }
 
@@ -91,7 +92,7 @@ export class SpaceMeter<State> implements Meter<State> {
     if (this.isFull && replica.intake.serving) return [{ code, message: this.describeShortage() }];
     const { isLow, bytes = 0, freeBytes = 0 } = this.options.own;
     if (!isLow || !isPaged(replica)) return [];
-    const message = `the disk has ${mebibytes(freeBytes)} MiB free, of which new data may take ${mebibytes(bytes)} MiB; delete rows, drop tables or enlarge the volume`;
+    const message = `the disk has ${formatSize(freeBytes)} free, of which new data may take ${formatSize(bytes)}; delete rows, drop tables or enlarge the volume`;
     return [{ code, message }];
   }
 }

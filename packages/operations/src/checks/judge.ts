@@ -2,6 +2,7 @@
 // finding would stop a command that may be repairing that node. The exceptions are a restore and a new archive, which
 // stop something that works.
 import { freeBytesFor } from '@kimberlite/backup';
+import { formatSize } from '@kimberlite/base/internal';
 import { layout } from '../hosts/index.ts';
 import type { Finding } from './finding.ts';
 import type { ClockRange, Disks } from './probe.ts';
@@ -37,7 +38,7 @@ const syncTime =
   'Install chrony or systemd-timesyncd, run `timedatectl set-ntp true`, and wait until `timedatectl` reports a synchronized clock.';
 
 const sizeText = (bytes: number): string =>
-  bytes < gib ? `${Math.floor(bytes / mib)} MiB` : `${(bytes / gib).toFixed(1)} GiB`;
+  formatSize(bytes, bytes < gib ? { round: 'down' } : { unit: 'GiB', round: 'tenths' });
 const secondsText = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 type Check = false | readonly [isFatal: boolean, problem: string, remedy: string];

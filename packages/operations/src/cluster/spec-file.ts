@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '@kimberlite/base/internal';
 import { fail, UsageFailure } from '@kimberlite/tooling';
 import { type Document, isAlias, isMap, isNode, isScalar, LineCounter, parseDocument } from 'yaml';
 import type { DraftDirectory } from './draft.ts';
@@ -111,7 +112,7 @@ export class SpecFile {
     try {
       return withoutBlanks(this.document.toJS() ?? {});
     } catch (error) {
-      const message = `has an unusable alias (${(error as Error).message}). Quote a value that starts with *.`;
+      const message = `has an unusable alias (${errorMessage(error)}). Quote a value that starts with *.`;
       throw this.failure([{ path: [], message }]);
     }
   }

@@ -1,4 +1,5 @@
 import { escapeControls } from '@kimberlite/base';
+import { errorMessage } from '@kimberlite/base/internal';
 import type { QueryInput, QueryResult } from '@kimberlite/client';
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useEffect, useMemo, useRef, useState } from 'preact/hooks';
@@ -36,7 +37,7 @@ export interface Loading<T> {
 }
 
 function describe(error: unknown): string {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = errorMessage(error);
   if (hasCode(error, 'ColumnNotFound') && /\b(failedDueAt|heldAt)\b/.test(message))
     return 'This list needs protocol version 6. Finish the upgrade to release 0.6.0.';
   return hasCode(error, 'PositionUnavailable') ? `That position is not in the retained history. ${message}` : message;

@@ -1,3 +1,4 @@
+import { errorMessage } from '@kimberlite/base/internal';
 import type { LogsBatch } from '@kimberlite/wire';
 import type { AdminClient } from '../session/admin-client.ts';
 import type { NodeView } from '../session/cluster-survey.ts';
@@ -82,7 +83,7 @@ export class LogFeed {
         this.changed();
       }
     } catch (error) {
-      if (!signal.aborted) log.problem = (error as Error).message;
+      if (!signal.aborted) log.problem = errorMessage(error);
     }
     log.isReading = false;
   }

@@ -1,4 +1,5 @@
 import { escapeControls } from '@kimberlite/base';
+import { errorMessage } from '@kimberlite/base/internal';
 import type { Row } from '@kimberlite/client';
 import type { VNode } from 'preact';
 import { useContext, useState } from 'preact/hooks';
@@ -39,7 +40,7 @@ export function FailureList({ kind, tenantId, summary, mayRetry, recount }: Prop
       await kind.retry({ client: await source.reader.forRetries(), tenantId, onChanged }, name);
       setProgress({ count, isBusy: false });
     } catch (error) {
-      setProgress({ count, isBusy: false, problem: (error as Error).message });
+      setProgress({ count, isBusy: false, problem: errorMessage(error) });
     }
     setRetries(retries + 1);
     recount();

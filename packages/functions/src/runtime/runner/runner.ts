@@ -1,8 +1,8 @@
 import { type UsageMeter, Work } from '@kimberlite/adapter';
 import { type Hasher, ok, slowHandlerMs, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
-import type { AnswerMoment } from '@kimberlite/wire';
 import { isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
+import type { AnswerMoment } from '@kimberlite/wire';
 import { z } from 'zod';
 import type { CallTiming, MutationContext } from '../../context.ts';
 import { mutation } from '../../define-functions.ts';

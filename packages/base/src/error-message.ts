@@ -1,0 +1,2 @@
+/** The message of an `Error`, or any other thrown value as text. */
+export const errorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
