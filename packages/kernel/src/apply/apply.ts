@@ -216,8 +216,8 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
 }
 
 /**
- * Applies commands in order without modifying `state`. The result equals applying them one by one, but records are
- * copied less often.
+ * Applies commands in order without modifying `state`. Every command that a node executes passes through one. The result
+ * equals applying them one by one, but records are copied less often.
  */
 export class Batch {
   protected draft: Draft;
@@ -292,20 +292,21 @@ export class Batch {
 }
 
 /**
- * Applies one committed command without modifying `state`. Never throws for a validated command: a rejection is an
- * outcome and also consumes a position.
+ * `applyBatch` for one command. Never throws for a validated command: a rejection is an outcome and also consumes a
+ * position.
  */
 export function applyCommitted(state: KernelState, entry: CommittedCommand): Applied {
-  const batch = new Batch(state);
-  const outcome = batch.apply(entry);
-  const { effects } = batch;
-  effects.push({ type: 'NotifyClient', session: entry.session, outcome });
-  const next = batch.finish();
+  const { state: next, outcomes, effects: lists } = applyBatch(state, [entry]);
+  const [outcome, effects] = [outcomes[0], lists[0]];
+  assert(outcome !== undefined && effects !== undefined, 'a command has an outcome and a list of effects');
   assert(next.position > state.position, 'the position advances');
   return outcome.ok ? { ok: true, state: next, effects } : { ok: false, error: outcome.error, state: next, effects };
 }
 
-/** Applies commands as a `Batch`, and lists the outcome and the effects of each. */
+/**
+ * Applies commands as one `Batch`, as a node does with those of a request. It lists the effects of each command, and
+ * ends each list with the outcome as a NotifyClient. A node takes the outcome from the `Batch` instead.
+ */
 export function applyBatch(state: KernelState, entries: readonly CommittedCommand[], previous?: Outcome): AppliedBatch {
   const batch = new Batch(state, previous);
   const outcomes: Outcome[] = [];

@@ -50,8 +50,8 @@ export interface DeleteFile {
 }
 
 /**
- * A command's outcome for its client. Every replica keeps it in the session table, also on replay, and the primary
- * sends it.
+ * A command's outcome, as the kernel's `applyCommitted` and `applyBatch` return it. A node creates none: it encodes a
+ * request's outcomes as one reply, which every replica keeps in the session table and the primary sends.
  */
 export interface NotifyClient {
   readonly type: 'NotifyClient';
