@@ -1,5 +1,5 @@
 import type { Codec } from '@kimberlite/wire';
-import type { KernelState } from '@kimberlite/kernel';
+import type { Effect, KernelState } from '@kimberlite/kernel';
 import type { Replica, StateMachine, Timing } from '@kimberlite/vsr';
 import type { CrashableDisk } from './environment/machine.ts';
 import type { FaultAction } from './nemesis/action.ts';
@@ -16,7 +16,10 @@ export { type FaultKind, faultKinds } from './nemesis/kinds.ts';
  */
 export interface Plants {
   readonly disk?: (disk: CrashableDisk, replica: number) => CrashableDisk;
-  readonly stateMachine?: (machine: StateMachine<KernelState>, replica: number) => StateMachine<KernelState>;
+  readonly stateMachine?: (
+    machine: StateMachine<KernelState, Effect>,
+    replica: number,
+  ) => StateMachine<KernelState, Effect>;
   readonly codec?: (codec: Codec, replica: number) => Codec;
   /** Called after every input. It may change the replica's state. */
   readonly turned?: (state: Replica<KernelState>, replica: number) => void;

@@ -22,11 +22,11 @@ import type { ScrubSchedule } from './monitors/scrub-schedule.ts';
 import type { SyncProgress } from './monitors/sync-progress.ts';
 import { readForPeer } from './segments/read-for-peer.ts';
 
-export interface EffectRunnerOptions<State> extends HostContext<State> {
+export interface EffectRunnerOptions<State, E> extends HostContext<State> {
   readonly scrub: ScrubSchedule<State>;
   readonly sync: SyncProgress;
   readonly reply: (client: ClientId, reply: ClientReply) => void;
-  readonly applied: (applied: Extract<Effect, { readonly type: 'apply-effects' }>) => void;
+  applied(applied: Extract<Effect<E>, { readonly type: 'apply-effects' }>): void;
   /** Adds the host's own fields to a message for one peer. */
   readonly annotate: (message: Message) => Message;
   readonly onGroup: (group: Group) => void;
@@ -35,20 +35,20 @@ export interface EffectRunnerOptions<State> extends HostContext<State> {
 }
 
 /** Executes the replica's effects, each once and in order. Completions come back as events. */
-export class EffectRunner<State> {
-  private readonly options: EffectRunnerOptions<State>;
+export class EffectRunner<State, E> {
+  private readonly options: EffectRunnerOptions<State, E>;
   /** The callbacks of pending operator requests, by ticket. */
   private readonly replacing = new Map<number, (result: Replaced) => void>();
   private readonly changing = new Map<number, (result: MembersChanged) => void>();
   private nextTicket = 1;
   /** The effects of the latest step, and how many of them have been started. */
-  private effects: Effect[] = [];
+  private effects: Effect<E>[] = [];
   private started = 0;
   private walk: { readonly id: number; readonly steps: SegmentWalk } | undefined;
   /** Delivers one completed read per event-loop iteration, because the replica then decodes or applies it. */
   private readonly readResults: WorkSlices;
 
-  constructor(options: EffectRunnerOptions<State>) {
+  constructor(options: EffectRunnerOptions<State, E>) {
     this.options = options;
     this.readResults = new WorkSlices((callback) => options.host.ports.timers.defer(callback), 1);
   }
@@ -65,9 +65,9 @@ export class EffectRunner<State> {
     return this.nextTicket++;
   }
 
-  executeStep(effects: Effect[]): void {
+  executeStep(effects: Effect<E>[]): void {
     this.effects = effects;
-    for (this.started = 0; this.started < effects.length; ) this.execute(effects[this.started++] as Effect);
+    for (this.started = 0; this.started < effects.length; ) this.execute(effects[this.started++] as Effect<E>);
     effects.length = 0;
   }
 
@@ -75,12 +75,12 @@ export class EffectRunner<State> {
    * Sends messages in the middle of a slow step or effect. Messages among the pending effects are sent first, to keep
    * the order.
    */
-  sendNow(messages: readonly Effect[]): void {
+  sendNow(messages: readonly Effect<E>[]): void {
     for (const message of [...takeMessages(this.effects, this.started), ...messages]) this.execute(message);
     this.options.host.ports.network.flush?.();
   }
 
-  private execute(effect: Effect): void {
+  private execute(effect: Effect<E>): void {
     const { host, scrub, sync, post } = this.options;
     const { timers } = host.ports;
     const log = this.options.log();

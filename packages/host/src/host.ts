@@ -48,22 +48,22 @@ const readersUs = 10_000_000;
  * completion before the next. The host owns the event queue, the replica the protocol state, the log the disk,
  * `ClientIntake` the client connections, and `Monitors` all that observes them.
  */
-export class Host<State> {
+export class Host<State, E = unknown> {
   phase: HostPhase = 'new';
   readonly access: AccessGuard<State>;
-  readonly actions: HostActions<State>;
+  readonly actions: HostActions<State, E>;
   readonly segments: HostSegments<State>;
   readonly spareSpace: SpareSpace;
   readonly sync: SyncProgress;
   /** @internal */
   readonly archiveHold: ArchiveHold<State>;
-  private readonly options: HostOptions<State>;
+  private readonly options: HostOptions<State, E>;
   private readonly ports: Ports;
-  private readonly clients: ClientIntake<State>;
-  private readonly effects: EffectRunner<State>;
+  private readonly clients: ClientIntake<State, E>;
+  private readonly effects: EffectRunner<State, E>;
   private readonly monitors: Monitors<State>;
   private readonly replayLength: ReplayLength<State>;
-  private replica: Replica<State> | undefined;
+  private replica: Replica<State, E> | undefined;
   private log: Log | undefined;
   private timing: Partial<Timing>;
   private versionMax = Number.POSITIVE_INFINITY;
@@ -80,7 +80,7 @@ export class Host<State> {
   /** True once this replica has been removed from the cluster. */
   removed = false;
 
-  constructor(options: HostOptions<State>) {
+  constructor(options: HostOptions<State, E>) {
     this.options = options;
     this.ports = options.ports;
     this.timing = options.timing ?? {};
@@ -487,7 +487,7 @@ export class Host<State> {
     shares.noteApplied((endUs - now) / 1000, endUs / 1000);
   }
 
-  private drain(replica: Replica<State>): void {
+  private drain(replica: Replica<State, E>): void {
     const { catchUp, packCheck, quorumHealth, divergence } = this.monitors;
     // Iterate by index: 100,000 waiting writes may complete at once, and `shift` would then dominate the cost.
     for (let next = 0; next < this.queue.length; next++) {

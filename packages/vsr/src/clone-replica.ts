@@ -22,7 +22,7 @@ import { cloneVersions } from './upgrade/state.ts';
 import { cloneViewChangeState } from './view-change/state.ts';
 
 /** Returns an independent copy. Immutable values are shared. */
-export function cloneReplica<S>(r: Replica<S>): Replica<S> {
+export function cloneReplica<S, E>(r: Replica<S, E>): Replica<S, E> {
   assert(r.stateSync.loading === null, 'a replica cannot be cloned while it loads a checkpoint');
   return {
     ...r,

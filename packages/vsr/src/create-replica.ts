@@ -46,7 +46,7 @@ import { createSuperblockState } from './superblock/state.ts';
 import { createVersions } from './upgrade/state.ts';
 import { createViewChangeState } from './view-change/state.ts';
 
-export interface ReplicaOptions<S> {
+export interface ReplicaOptions<S, E = unknown> {
   readonly cluster: ClusterId;
   readonly replica: ReplicaId;
   /** The number of replicas that the cluster was founded with. */
@@ -56,7 +56,7 @@ export interface ReplicaOptions<S> {
   readonly seed: number;
   /** Identifies this boot. Must differ between boots. */
   readonly nonce: string;
-  readonly stateMachine: StateMachine<S>;
+  readonly stateMachine: StateMachine<S, E>;
   /**
    * Lets the state be stored in segments on disk. If absent, each checkpoint holds the whole state. Either all replicas
    * of a cluster have this option, or none.
@@ -92,7 +92,7 @@ export interface ReplicaOptions<S> {
 const ignoreMark = (): void => {};
 
 /** Builds the initial state from the superblock. The `start` event then loads the log. */
-export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
+export function createReplica<S, E>(options: ReplicaOptions<S, E>): Replica<S, E> {
   const { durable, recovered, hasher, cluster, replicaCount } = options;
   const group = durable.membership?.group ?? foundingGroup(replicaCount);
   assert(epochOf(durable.view) === group.epoch, 'the view belongs to the epoch of the group');

@@ -96,7 +96,7 @@ type Locations = typeof locations;
 type Field<Owner, Name> = Owner[Name & keyof Owner];
 
 /** A replica: its state, and accessors for the field names of the first release. */
-export type Replica<S> = ReplicaState<S> & {
+export type Replica<S, E = unknown> = ReplicaState<S, E> & {
   -readonly [Name in keyof Locations]: Field<ReplicaState<S>[Locations[Name][0]], Locations[Name][1]>;
 };
 
@@ -113,9 +113,9 @@ for (const [name, [part, field]] of Object.entries(locations)) {
 }
 
 /** Creates a replica that has just booted. Its first event must be `start`. */
-export const createReplica = <S>(options: ReplicaOptions<S>): Replica<S> =>
+export const createReplica = <S, E = unknown>(options: ReplicaOptions<S, E>): Replica<S, E> =>
   Object.setPrototypeOf(createState(options), accessors);
 
 /** Returns an independent copy. The replica must not be loading a checkpoint. */
-export const cloneReplica = <S>(replica: ReplicaState<S>): Replica<S> =>
+export const cloneReplica = <S, E = unknown>(replica: ReplicaState<S, E>): Replica<S, E> =>
   Object.setPrototypeOf(cloneState(replica), accessors);

@@ -27,13 +27,16 @@ import type { SuperblockState } from './superblock/state.ts';
 import type { Versions } from './upgrade/state.ts';
 import type { ViewChangeState } from './view-change/state.ts';
 
-/** One replica's complete state. `step` mutates it. docs/internals/protocol.md defines the terms and rules. */
-export interface Replica<S> {
+/**
+ * One replica's complete state. `step` mutates it. docs/internals/protocol.md defines the terms and rules. `S` and `E` are
+ * the state and the effects of its state machine. Only execution handles those effects, so other code omits `E`.
+ */
+export interface Replica<S, E = unknown> {
   // Configuration. Never changes.
   readonly cluster: ClusterId;
   readonly self: ReplicaId;
   readonly hasher: Hasher;
-  readonly machine: StateMachine<S>;
+  readonly machine: StateMachine<S, E>;
   readonly timing: Timing;
   readonly root: PrepareHeader;
   /** Identifies this boot, to distinguish answers to requests from earlier boots. */
@@ -79,7 +82,7 @@ export interface Replica<S> {
   readonly superblock: SuperblockState;
   readonly replication: ReplicationState;
   readonly intake: IntakeState;
-  readonly execution: ExecutionState<S>;
+  readonly execution: ExecutionState<S, E>;
   readonly clientTable: ClientTable;
   readonly reading: ReadState<S>;
   readonly detector: FailureDetector;
@@ -107,7 +110,7 @@ export interface Replica<S> {
   armed: Set<string>;
   random: RandomState;
   /** Effects of the step that is running. */
-  out: Effect[];
+  out: Effect<E>[];
   /** The monotonic counters at the end of the previous step, for the invariant check. */
   last: { view: number; logView: number; commit: number; checkpoint: number };
 }

@@ -81,7 +81,7 @@ import { onStartViewChange } from './view-change/vote-handlers.ts';
  * Throws on a broken invariant, irreparable damage, an unsupported protocol version, or if the replica was replaced.
  * The replica must not be used after a throw.
  */
-export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading): Effect[] {
+export function step<S, E = unknown>(replica: Replica<S, E>, event: Event, clock: ClockReading): Effect<E>[] {
   if (replica.shutdown.stopped) return [];
   readClock(replica, clock);
   replica.out = [];

@@ -6,7 +6,7 @@ import {
   type PrepareHeader,
   type VersionRange,
 } from '@kimberlite/base';
-import type { KernelState } from '@kimberlite/kernel';
+import type { Effect as KernelEffect, KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
 import type { Applied, AppliedRequest, Effect, Membership, Message, Replica, ReplicaMark } from '@kimberlite/vsr';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
@@ -113,7 +113,7 @@ export type Fail = (kind: FailureKind, message: string) => void;
 export interface Execution {
   readonly replica: number;
   readonly request: AppliedRequest;
-  readonly applied: Applied<KernelState>;
+  readonly applied: Applied<KernelState, KernelEffect>;
 }
 
 /** A superblock, decoded from its bytes. */

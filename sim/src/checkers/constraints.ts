@@ -1,6 +1,5 @@
 import { assert } from '@kimberlite/base';
 import {
-  type Effect,
   type KernelState,
   namedKey,
   query,
@@ -53,7 +52,7 @@ class ReportedRows {
   constructor(ledger: Pick<Ledger, 'onEntry'>, tenantId: number) {
     ledger.onEntry(({ effects, positionAfter }) => {
       this.position = positionAfter;
-      for (const effect of effects as readonly Effect[]) {
+      for (const effect of effects) {
         if (effect.type !== 'WriteToLog' || effect.tenantId !== tenantId) continue;
         const rows = this.tables.get(effect.table);
         const changed = rows && (effect.after ?? effect.before);

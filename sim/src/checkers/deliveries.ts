@@ -1,6 +1,6 @@
 import { isInForce } from '@kimberlite/base';
 import { findTenant, type KernelState, query } from '@kimberlite/kernel';
-import type { Effect, Fields, JsonValue, LoggedCommand, Row, Schedule } from '@kimberlite/kernel';
+import type { Fields, JsonValue, LoggedCommand, Row, Schedule } from '@kimberlite/kernel';
 import { firstVersion } from '@kimberlite/vsr';
 import { followedInbox, followedTopic } from '../workloads/deliveries.ts';
 import { programInbox, programTenants } from '../workloads/programs.ts';
@@ -35,7 +35,7 @@ export function topics(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   ledger.onEntry((entry) => {
     // Take inbox messages from the kernel's effects. That is safe because only timers send them, and the `timers`
     // checker verifies those effects.
-    for (const effect of entry.effects as readonly Effect[]) {
+    for (const effect of entry.effects) {
       if (effect.type !== 'SendMessage' || effect.inbox !== followedInbox) continue;
       due.inbox.push(dueAt(effect.position, { topic: null, inbox: followedInbox, message: Number(effect.message) }));
     }
@@ -120,7 +120,7 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
       if (part.type !== 'Schedule') continue;
       pending.set(part.timer, { command: part, dueAt: timestamp + (part.afterMs ?? part.everyMs ?? 0) * 1000 });
     }
-    const ran = (entry.effects as readonly Effect[]).flatMap((effect) =>
+    const ran = entry.effects.flatMap((effect) =>
       effect.type === 'SendMessage' && effect.inbox !== undefined && effect.inbox !== programInbox
         ? `${effect.inbox} #${effect.message}`
         : [],

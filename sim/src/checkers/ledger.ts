@@ -13,7 +13,7 @@ export interface LedgerEntry {
   readonly replica: number;
   readonly request: AppliedRequest;
   readonly reply: Uint8Array;
-  readonly effects: readonly unknown[];
+  readonly effects: readonly Effect[];
   /**
    * The request's commands. If the request halted partway, each command that its client must send again is replaced by
    * `skipped`.
@@ -261,7 +261,7 @@ export class Ledger {
       const moved = `moves the position from ${before} to ${entry.positionAfter}`;
       this.fail('state-hash', `${describe(entry.request)} ${moved}`);
     }
-    for (const effect of entry.commands.includes(skipped) ? (entry.effects as readonly Effect[]) : []) {
+    for (const effect of entry.commands.includes(skipped) ? entry.effects : []) {
       if (effect.type === 'WriteToLog' && entry.commands[effect.position - entry.position] === skipped)
         this.fail('honest-outcomes', `the command at position ${effect.position} is reported as not run, but writes`);
     }

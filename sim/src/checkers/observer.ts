@@ -1,5 +1,5 @@
 import { type Checksum, type ClientId, protocolVersion } from '@kimberlite/base';
-import type { KernelState } from '@kimberlite/kernel';
+import type { Effect, KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
 import type { ReplicaMark, SegmentedStates, StateMachine } from '@kimberlite/vsr';
 import type { ClientMessage, Codec, ServerMessage } from '@kimberlite/wire';
@@ -209,7 +209,11 @@ export class Observer {
     };
   }
 
-  watchMachine(machine: StateMachine<KernelState>, replica: number, alive: () => boolean): StateMachine<KernelState> {
+  watchMachine(
+    machine: StateMachine<KernelState, Effect>,
+    replica: number,
+    alive: () => boolean,
+  ): StateMachine<KernelState, Effect> {
     const { executed } = this.listeners;
     const { segmented } = machine;
     return {

@@ -1,6 +1,5 @@
 import { decodeValue } from '@kimberlite/client/internal';
 import {
-  type Effect,
   type KernelState,
   namedKey,
   type OnDelete,
@@ -144,7 +143,7 @@ export class Relations implements LiveModel<Tables> {
       });
       this.states.add(position, { tables, timestamp });
       if (this.onDelete.size === 0) continue;
-      const changes = (effects as readonly Effect[]).filter(
+      const changes = effects.filter(
         (effect): effect is WriteToLog =>
           effect.type === 'WriteToLog' && effect.tenantId === tenantId && effect.position === position,
       );

@@ -1,13 +1,5 @@
 import { decodeValue } from '@kimberlite/client/internal';
-import {
-  type Effect,
-  type KernelState,
-  type Outcome,
-  query,
-  showRow,
-  type TimerRun,
-  type WriteToLog,
-} from '@kimberlite/kernel';
+import { type KernelState, type Outcome, query, showRow, type TimerRun, type WriteToLog } from '@kimberlite/kernel';
 import { firstVersion, isInForce } from '@kimberlite/vsr';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import {
@@ -110,7 +102,7 @@ class Serializability {
       this.onCommand(entry, entry.commands[index] ?? {}, outcome);
       this.states.add(this.position, this.tenants);
     }
-    const sent = (entry.effects as readonly Effect[]).flatMap((effect) =>
+    const sent = entry.effects.flatMap((effect) =>
       effect.type === 'SendMessage' && effect.inbox === programInbox ? Number(effect.message) : [],
     );
     this.expectSame(() => `the calls up to position ${entry.positionAfter} send`, sent, this.messages);
@@ -146,7 +138,7 @@ class Serializability {
     }
     const returned = returnedTrace(outcome);
     if (returned !== null) this.onCommit(tenantId, returned, timestamp, true);
-    for (const effect of entry.effects as readonly Effect[]) {
+    for (const effect of entry.effects) {
       if (effect.type === 'WriteToLog' && effect.position === position) this.onChange(effect, timestamp);
     }
     for (const run of runs) if (passingFailures.has(run.transaction.failure)) this.onFailedRun(run, entry);

@@ -1,4 +1,4 @@
-import { type Effect, type Outcome, showRow } from '@kimberlite/kernel';
+import { type Outcome, showRow } from '@kimberlite/kernel';
 import { stockTable } from '../workloads/stock-commands.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import type { Checker, Fail } from './checker.ts';
@@ -29,7 +29,7 @@ const verdictOf = (outcome: Outcome): Verdict =>
 const withoutPart = (verdict: Verdict): unknown => ('code' in verdict ? verdict.code : verdict);
 
 function changesAt({ effects }: LedgerEntry, position: number): readonly Change[] {
-  return (effects as readonly Effect[]).flatMap((effect) => {
+  return effects.flatMap((effect) => {
     if (effect.type !== 'WriteToLog' || effect.position !== position || effect.table !== stockTable) return [];
     const row = effect.after ?? effect.before;
     return row === null ? [] : { change: effect.change, row: columnsOf(showRow(effect.columns, row)) };

@@ -1,4 +1,4 @@
-import { type Effect, type Row, showRow, toJson } from '@kimberlite/kernel';
+import { type Row, showRow, toJson } from '@kimberlite/kernel';
 import { type Feed, filtered, type ReceivedBatch } from '../clients/watcher.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { LedgerView } from './ledger.ts';
@@ -23,7 +23,7 @@ const isInFilter = (row: Row | null): boolean => String(row?.['value']).startsWi
 export function watches(ledger: LedgerView, tenantId: number, fail: Fail): Checker {
   const due = { changes: [] as Due[], filtered: [] as Due[] };
   ledger.onEntry(({ effects }) => {
-    for (const effect of effects as readonly Effect[]) {
+    for (const effect of effects) {
       if (effect.type !== 'WriteToLog' || effect.tenantId !== tenantId) continue;
       const { position, change, columns, table } = effect;
       const before = effect.before && showRow(columns, effect.before);

@@ -2,6 +2,7 @@ import { bytesEqual } from '@kimberlite/base';
 import {
   type CustomStateMachine,
   describeThrown,
+  type MachineEffect,
   type MachineState,
   machineAlertIn,
 } from '@kimberlite/machine/runtime';
@@ -46,7 +47,7 @@ export class MachineChecks {
     return { ...machine, apply };
   }
 
-  private check(request: AppliedRequest, applied: Applied<MachineState>, hash: string): void {
+  private check(request: AppliedRequest, applied: Applied<MachineState, MachineEffect>, hash: string): void {
     const { position } = applied.state.kernel;
     const key = `${request.op}/${position}`;
     const reply = applied.storedReply ?? applied.reply;

@@ -22,7 +22,7 @@ import {
   upgradeWaitMessage,
   upgradeWaitUs,
 } from '@kimberlite/host';
-import type { KernelState } from '@kimberlite/kernel';
+import type { Effect, KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
 import {
   foundingGroup,
@@ -68,7 +68,7 @@ import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 
-export type SimulatedStateMachine = StateMachine<KernelState> &
+export type SimulatedStateMachine = StateMachine<KernelState, Effect> &
   Pick<KernelStateMachine, 'admit' | 'watch' | 'routing' | 'messages'> &
   Pick<HostOptions<KernelState>, 'isPublic'>;
 
@@ -490,10 +490,10 @@ export class Cluster {
   }
 
   private observeExecution(
-    machine: StateMachine<KernelState>,
+    machine: StateMachine<KernelState, Effect>,
     replica: number,
     alive: () => boolean,
-  ): StateMachine<KernelState> {
+  ): StateMachine<KernelState, Effect> {
     const { runObserver } = this;
     const { replayCostFactor } = this.setup;
     return {

@@ -7,7 +7,7 @@ import {
   type SegmentSource,
   type SegmentSteps,
 } from '@kimberlite/base';
-import type { KernelState } from '@kimberlite/kernel';
+import type { Effect, KernelState } from '@kimberlite/kernel';
 import type { StateMachine } from '@kimberlite/vsr';
 
 /** A cache size that holds any simulated state. */
@@ -74,7 +74,7 @@ export class SegmentArchive implements SegmentSource {
    * Wraps a replica's state machine to archive the segments that it stores. While `isRunning` is false, the simulator
    * and not the replica is reading the state, so segments come from the archive instead of the disk.
    */
-  watch(machine: StateMachine<KernelState>, isRunning: () => boolean): StateMachine<KernelState> {
+  watch(machine: StateMachine<KernelState, Effect>, isRunning: () => boolean): StateMachine<KernelState, Effect> {
     const { segmented } = machine;
     if (segmented === undefined) return machine;
     return {

@@ -1,12 +1,4 @@
-import {
-  type Effect,
-  type KernelState,
-  type LoggedCommand,
-  type MoveTenant,
-  type Outcome,
-  query,
-  toJson,
-} from '@kimberlite/kernel';
+import { type KernelState, type LoggedCommand, type MoveTenant, type Outcome, query, toJson } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
 import { type LedgerEntry, type LedgerView, skipped } from '../checkers/ledger.ts';
 import type { Reference } from '../checkers/reference.ts';
@@ -94,7 +86,7 @@ export class TenantLedger implements LedgerView {
       const command = (entry.commands[i] ?? skipped) as LoggedCommand;
       return this.onCommand(site, entry, command, outcome) ? command : skipped;
     });
-    const effects = (entry.effects as readonly Effect[]).filter(
+    const effects = entry.effects.filter(
       (effect) => (effect.type === 'WriteToLog' || effect.type === 'SendMessage') && effect.tenantId === this.tenantId,
     );
     const isServed = this.isOwner(site);

@@ -24,12 +24,12 @@ export type { ActionCaller, ActionEnd, ActionStep, StartedAction } from '@kimber
  * What a host needs to run a state machine's started actions. A function that reads rows may throw
  * `SegmentUnavailable`.
  */
-export interface ActionQueue<State> {
+export interface ActionQueue<State, E = unknown> {
   readonly leaseMs: number;
   /** The tenants that have ready actions. */
   readonly tenants: (state: State) => readonly number[];
   /** The tenant in which an action has become ready, if the effect announces that. */
-  readonly wokenBy: (effect: unknown) => number | undefined;
+  wokenBy(effect: E): number | undefined;
   /** The actions of which a tenant has ready runs, each with its earliest due time. It may leave some out. */
   readonly readyActions: (state: State, tenantId: number) => ReadonlyMap<string, number>;
   /** The ids of the ready runs of one action, the longest due first. */
@@ -58,10 +58,10 @@ function loggable(step: ActionStep): ActionStep {
   };
 }
 
-export const kernelActionQueue: ActionQueue<KernelState> = {
+export const kernelActionQueue: ActionQueue<KernelState, Effect> = {
   leaseMs: actionLeaseMs,
   tenants: tenantsWithReadyActions,
-  wokenBy: (effect) => tenantWokenBy(effect as Effect),
+  wokenBy: tenantWokenBy,
   readyActions,
   readyRuns,
   heldUntil: (state, tenantId) => {

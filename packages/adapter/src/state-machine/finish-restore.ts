@@ -13,7 +13,7 @@ export const firstCommand = (state: KernelState): ((clockUs: number) => Uint8Arr
   state.restored?.isPending === true ? (clockUs) => pack([{ type, clockUs }]) : null;
 
 /** Applies a restored cluster's `FinishRestore` command. Returns null if the request is any other command. */
-export function applyFirstCommand(state: KernelState, request: AppliedRequest): Applied<KernelState> | null {
+export function applyFirstCommand(state: KernelState, request: AppliedRequest): Applied<KernelState, never> | null {
   if (request.client !== systemClient || (state.restored?.cluster ?? null) === null) return null;
   const commands = decodeCommands(request.body);
   const command = commands.ok ? body.safeParse(commands.value).data?.[0] : undefined;

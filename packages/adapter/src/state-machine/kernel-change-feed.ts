@@ -224,7 +224,7 @@ class KernelRouting implements ChangeRouting<KernelState> {
 }
 
 /** The changes that a kernel's state holds. */
-export const changeFeed: ChangeFeed<KernelState> = {
+export const changeFeed: ChangeFeed<KernelState, Effect> = {
   watch: (body) => {
     const decoded = unpackViews(body);
     if (!decoded.ok) return decoded;
@@ -241,8 +241,7 @@ export const changeFeed: ChangeFeed<KernelState> = {
     const topics = new Set<string>();
     const notices: NoticeTo[] = [];
     let changed = 0;
-    // The cast is safe, because the replica passes on the effects that this state machine returned.
-    for (const effect of effects as readonly Effect[]) {
+    for (const effect of effects) {
       if (effect.type === 'WriteToLog') {
         if (effect.tenantId !== changed) topics.add(topicOf(effect.tenantId));
         changed = effect.tenantId;

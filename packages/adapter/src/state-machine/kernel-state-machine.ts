@@ -47,11 +47,17 @@ import {
   withLeavingFrozen,
 } from '@kimberlite/kernel';
 import {
+  type AdmissionCapability,
   type Applied,
   type AppliedRequest,
+  type CoreStateMachine,
   type DueCommand,
   firstVersion,
-  type StateMachine,
+  type MutationCapability,
+  type QueryCapability,
+  type ReplyCapability,
+  type SchedulingCapability,
+  type StorageCapability,
   systemClient,
 } from '@kimberlite/vsr';
 import {
@@ -289,7 +295,7 @@ function apply(
   meter: UsageMeter | undefined,
   forks: KeptForks | undefined,
   costs?: number[],
-): Applied<KernelState> {
+): Applied<KernelState, Effect> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
   const logged = readLogged(request, version, admitted);
@@ -336,7 +342,7 @@ function apply(
       ? encodeReply(run.outcomes, isTooMuch(run), run.owners, run.isHalted)
       : undefined;
   const reply = short ?? stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
-  const applied: { -readonly [K in keyof Applied<KernelState>]: Applied<KernelState>[K] } = {
+  const applied: { -readonly [K in keyof Applied<KernelState, Effect>]: Applied<KernelState, Effect>[K] } = {
     state: run.state,
     reply,
     effects: run.effects,
@@ -376,7 +382,16 @@ const isCostly = (error: KernelError, asked: Query): boolean =>
 
 const continueWork = encodeCommands([{ type: 'ContinueWork' }]);
 
-export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFeed<KernelState> {
+/** The kernel for the replica and the host. `withFunctions` completes its mutations, and the node adds `codeId`. */
+export interface KernelStateMachine
+  extends CoreStateMachine<KernelState, Effect>,
+    AdmissionCapability<KernelState>,
+    SchedulingCapability<KernelState>,
+    ReplyCapability<KernelState>,
+    StorageCapability<KernelState>,
+    Partial<MutationCapability<KernelState>>,
+    Partial<QueryCapability<KernelState>>,
+    ChangeFeed<KernelState, Effect> {
   /**
    * The only validation between a client and the log. `checksum` is that of the body, verified by the caller. What is
    * admitted is remembered until it is applied.
@@ -397,7 +412,7 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   readonly mustCheckReads: (tenantId: number, timestamp: number) => boolean;
   /** The forks of the state on which the primary has run mutations, kept until their ops are applied. */
   readonly forks?: KeptForks;
-  readonly actions: ActionQueue<KernelState>;
+  readonly actions: ActionQueue<KernelState, Effect>;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
 }

@@ -89,7 +89,7 @@ export class WarmUp {
     const [timestamp, version] = [firstTimestampUs + op, protocolVersion];
     const requests = [{ client, session, number: op, floor: op, checksum, body: sent }];
     machine.admit(sent, checksum);
-    const needsExpansion = machine.weigh?.(state, { checksum, body: sent }).needsExpansion === true;
+    const needsExpansion = machine.weigh(state, { checksum, body: sent }).needsExpansion === true;
     const logged = needsExpansion
       ? machine.expand?.(state, { op, timestamp, version, requests, inFlight, isGrowthStopped: false, spent: () => {} })
       : undefined;

@@ -19,12 +19,9 @@ export function withFunctions(machine: KernelStateMachine, runner: FunctionRunne
     }
   };
 
-  const { segmented } = machine;
   return {
     ...machine,
-    ...(segmented && {
-      segmented: (options) => segmented({ ...options, source: runner.coldReads.limiting(options.source) }),
-    }),
+    segmented: (options) => machine.segmented({ ...options, source: runner.coldReads.limiting(options.source) }),
     liveCalls: liveCalls(runner),
     expand: (state, op) => {
       const bodies = new Expansion(runner, machine, state, op).run(!wereRequestsPassedOver);

@@ -1,4 +1,4 @@
-import type { StartedAction } from '@kimberlite/adapter';
+import type { ActionQueue, StartedAction } from '@kimberlite/adapter';
 import { assert } from '@kimberlite/base';
 import { type Lease, Leases, Proposal } from './leases.ts';
 import { Rotation, type RotationOptions } from './rotation.ts';
@@ -16,7 +16,8 @@ const resendUs = 1_000_000;
 /** A lease is extended when less than this fraction of its duration remains. */
 const leaseLeftMin = 0.7;
 
-export interface DispatcherOptions<State> extends Omit<RotationOptions<State>, 'leases'> {
+export interface DispatcherOptions<State, E = unknown> extends Omit<RotationOptions<State>, 'leases'> {
+  readonly queue: ActionQueue<State, E>;
   /** Asks for a `tick` within this time. */
   readonly tickWithin: (delayMs: number) => void;
   /** Proposes a system command, which may be lost. */
@@ -27,8 +28,8 @@ export interface DispatcherOptions<State> extends Omit<RotationOptions<State>, '
  * Leases ready actions for a primary, runs them and records their ends. It has one proposal in flight, and learns the
  * outcome of each step from the committed state. All times are log time.
  */
-export class Dispatcher<State> {
-  private readonly options: DispatcherOptions<State>;
+export class Dispatcher<State, E = unknown> {
+  private readonly options: DispatcherOptions<State, E>;
   private readonly leases = new Leases();
   private readonly rotation: Rotation<State>;
   private inFlight: { readonly proposal: Proposal; sentUs: number } | null = null;
@@ -37,7 +38,7 @@ export class Dispatcher<State> {
   private restUntilUs = 0;
   private readonly pauses = new Set<object>();
 
-  constructor(options: DispatcherOptions<State>) {
+  constructor(options: DispatcherOptions<State, E>) {
     this.options = options;
     this.rotation = new Rotation({ leases: this.leases, ...options });
   }
@@ -84,7 +85,7 @@ export class Dispatcher<State> {
   }
 
   /** Wakes the tenants in which an op has made an action ready. Call it with the effects of each op. */
-  applied(effects: readonly unknown[]): void {
+  applied(effects: readonly E[]): void {
     let hasNews = this.inFlight !== null;
     for (const effect of effects) {
       const tenantId = this.options.queue.wokenBy(effect);

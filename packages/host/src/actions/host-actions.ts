@@ -25,17 +25,17 @@ export function overdueUs<State>(
  * Runs the dispatcher of started actions while the replica is the primary, and reports the actions' metrics on any
  * replica.
  */
-export class HostActions<State> {
+export class HostActions<State, E = unknown> {
   private readonly ports: Ports;
   private readonly replica: HostContext<State>['replica'];
-  private readonly dispatcher: Dispatcher<State> | undefined;
+  private readonly dispatcher: Dispatcher<State, E> | undefined;
   /** The view in which the dispatcher works. */
   private view: Replica<State>['view'] | null = null;
   private isServing = false;
   /** When the timer fires, by the monotonic clock. */
   private tickAtUs = Number.POSITIVE_INFINITY;
 
-  constructor({ host: { stateMachine, ports, nonce }, replica, post }: HostContext<State>) {
+  constructor({ host: { stateMachine, ports, nonce }, replica, post }: HostContext<State, E>) {
     this.ports = ports;
     this.replica = replica;
     const queue = stateMachine.actions;
@@ -99,7 +99,7 @@ export class HostActions<State> {
       assert(refusal === null && this.view === replica.view, 'only a serving primary dispatches actions');
   }
 
-  applied(effects: readonly unknown[]): void {
+  applied(effects: readonly E[]): void {
     if (this.isServing) this.dispatcher?.applied(effects);
   }
 

@@ -2,9 +2,9 @@ import type { ClientId } from '@kimberlite/base';
 import type { Messages, ServerMessage } from '@kimberlite/wire';
 import type { AppliedEffects, AppliedOp, ConnectionId } from '../context/ports.ts';
 
-export interface AppliedEffectsOptions {
+export interface AppliedEffectsOptions<E> {
   /** Extracts client messages from the effects, which only the state machine can interpret. */
-  readonly messages: (effects: readonly unknown[]) => Messages;
+  messages(effects: readonly E[]): Messages;
   /** The clients connected to this node. */
   readonly clients: () => Iterable<readonly [ClientId, ConnectionId]>;
   /** The client's current session, if any. */
@@ -13,7 +13,7 @@ export interface AppliedEffectsOptions {
   readonly send: (connection: ConnectionId, message: ServerMessage) => void;
   readonly topicsChanged: (topics: ReadonlySet<string>) => void;
   /** Executes the effects that do not concern clients. */
-  readonly shell: AppliedEffects;
+  readonly shell: AppliedEffects<E>;
 }
 
 /**
@@ -21,12 +21,12 @@ export interface AppliedEffectsOptions {
  * that is reapplied after a boot notifies no client, because it may have done so before (pitfall 40: effects repeated
  * on replay).
  */
-export function runAppliedEffects(applied: AppliedOp, options: AppliedEffectsOptions): void {
+export function runAppliedEffects<E>(applied: AppliedOp<E>, options: AppliedEffectsOptions<E>): void {
   if (!applied.isOld) notifyClients(applied.effects, options);
   options.shell.execute(applied);
 }
 
-function notifyClients(effects: readonly unknown[], options: AppliedEffectsOptions): void {
+function notifyClients<E>(effects: readonly E[], options: AppliedEffectsOptions<E>): void {
   const { topics, notices } = options.messages(effects);
   options.topicsChanged(topics);
   if (notices.length === 0) return;
@@ -45,7 +45,10 @@ function notifyClients(effects: readonly unknown[], options: AppliedEffectsOptio
  * Groups the connections by session number. A session's number is the op that registered it, so clients registered by
  * the same op share one.
  */
-function connectionsBySession({ clients, sessionOf }: AppliedEffectsOptions): ReadonlyMap<number, ConnectionId[]> {
+function connectionsBySession({
+  clients,
+  sessionOf,
+}: AppliedEffectsOptions<unknown>): ReadonlyMap<number, ConnectionId[]> {
   const found = new Map<number, ConnectionId[]>();
   for (const [client, connection] of clients()) {
     const session = sessionOf(client);

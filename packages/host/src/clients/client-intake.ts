@@ -66,7 +66,7 @@ interface Arrival {
   readonly caller: Caller | undefined;
 }
 
-export interface ClientIntakeOptions<State> extends HostContext<State> {
+export interface ClientIntakeOptions<State, E = unknown> extends HostContext<State, E> {
   readonly access: AccessGuard<State>;
   readonly segments: WatchesOptions<State>['segments'];
   readonly statusRow: () => StatusRow;
@@ -76,7 +76,7 @@ export interface ClientIntakeOptions<State> extends HostContext<State> {
  * Receives and admits client messages. The requests of one event-loop iteration become one event, and so do its
  * queries.
  */
-export class ClientIntake<State> {
+export class ClientIntake<State, E = unknown> {
   readonly watches: Watches<State>;
   readonly checks: MessageChecks<State>;
   readonly responses: Responses<State>;
@@ -86,7 +86,7 @@ export class ClientIntake<State> {
   private readonly access: AccessGuard<State>;
   private readonly ports: Ports;
   private readonly connections: Connections;
-  private readonly effects: AppliedEffectsOptions;
+  private readonly effects: AppliedEffectsOptions<E>;
   private readonly longQueries = new LongQueries({
     // The keep-alive is a `view` message, because every release of the client accepts a repeated view and counts it as
     // a reply.
@@ -105,7 +105,7 @@ export class ClientIntake<State> {
    */
   private statusRow: StatusRow | null = null;
 
-  constructor(options: ClientIntakeOptions<State>) {
+  constructor(options: ClientIntakeOptions<State, E>) {
     const { host, replica, access } = options;
     this.intake = options;
     this.options = host;
@@ -150,7 +150,7 @@ export class ClientIntake<State> {
     };
   }
 
-  applied(applied: AppliedOp): void {
+  applied(applied: AppliedOp<E>): void {
     runAppliedEffects(applied, this.effects);
     if (this.access.hasUncheckedRevocations) this.responses.scheduleFlush();
   }

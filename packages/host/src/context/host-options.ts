@@ -5,8 +5,11 @@ import type { Effect, LogHistory, ReplicaState, StateMachine, StateMark, Session
 import type { ChangeFeed, Codec, MemberAddress, StatusRow, StatusWarning } from '@kimberlite/wire';
 import type { Ports } from './ports.ts';
 
-/** Options for `Host`. */
-export interface HostOptions<State> {
+/**
+ * Options for `Host`. `E` is the type of the state machine's effects. The members that receive effects are declared as
+ * methods, so that code which handles none can omit `E`.
+ */
+export interface HostOptions<State, E = unknown> {
   readonly cluster: ClusterId;
   readonly replica: ReplicaId;
   /** The size of the original group. Membership changes stored in the data directory take precedence. */
@@ -14,12 +17,12 @@ export interface HostOptions<State> {
   readonly hasher: Hasher;
   readonly crc32: Crc32;
   readonly codec: Codec;
-  readonly stateMachine: StateMachine<State> &
+  readonly stateMachine: StateMachine<State, E> &
     Admission &
-    ChangeFeed<State> & {
+    ChangeFeed<State, E> & {
       readonly heapModel?: HeapModel<State>;
       readonly access?: AccessPolicy<State>;
-      readonly actions?: ActionQueue<State>;
+      readonly actions?: ActionQueue<State, E>;
     };
   /** Seeds the replica's jitter. Must differ between replicas, so that their timeouts do not fire together. */
   readonly seed: number;
@@ -65,7 +68,7 @@ export interface HostOptions<State> {
   readonly callsProblem?: () => string | null;
   /** Whether the process has little time to spare. A primary then asks its clients to read at backups. */
   readonly isBusy?: () => boolean;
-  readonly ports: Ports;
+  readonly ports: Ports<E>;
   /** Called when the log is open, before any op is applied or written. Throwing stops the host. */
   readonly beforeBoot?: (log: { readonly isEmpty: boolean }) => void;
   /** States that the replay of the log must reproduce. Otherwise the host fails with a `ReplayMismatch`. */

@@ -95,11 +95,13 @@ export type Journal = Logger;
  * The effects of one op. `isOld` means that the op was in the log before this boot, so its notifications may already
  * have been sent. It covers more ops than `replay`, which relies on the superblock's rarely written commit number.
  */
-export type AppliedOp = Extract<Effect, { readonly type: 'apply-effects' }> & { readonly isOld: boolean };
+export type AppliedOp<E = unknown> = Extract<Effect<E>, { readonly type: 'apply-effects' }> & {
+  readonly isOld: boolean;
+};
 
 /** Executes the state machine's effects other than replies, for each committed op in order. */
-export interface AppliedEffects {
-  readonly execute: (applied: AppliedOp) => void;
+export interface AppliedEffects<E = unknown> {
+  execute(applied: AppliedOp<E>): void;
 }
 
 /** The garbage-collected heap, and the limit of the memory around it. */
@@ -122,8 +124,8 @@ export interface Heap {
   readonly collect: (done: (liveBytes: number) => void) => void;
 }
 
-/** All I/O of a host. The node and the simulator each implement it. */
-export interface Ports {
+/** All I/O of a host. The node and the simulator each implement it. `E` is the type of the state machine's effects. */
+export interface Ports<E = unknown> {
   readonly network: Network;
   readonly clients: Clients;
   readonly disk: Disk;
@@ -132,7 +134,7 @@ export interface Ports {
   readonly metrics: Metrics;
   /** The logger. The field keeps its released name. */
   readonly journal: Logger;
-  readonly applied: AppliedEffects;
+  readonly applied: AppliedEffects<E>;
   /** Measures the process's memory. If absent, the host does not refuse writes to protect memory or disk space. */
   readonly heap?: Heap;
   /** Runs the application's actions. If absent, started actions wait while this replica is the primary. */

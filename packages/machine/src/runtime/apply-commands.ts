@@ -11,21 +11,13 @@ import { rejectionLengthMax, resultBytesMax, timersPerOpMax, timersSizeMax } fro
 import {
   describeThrown,
   type Installed,
-  type MachineAlert,
   machineAlert,
+  type MachineEffect,
   type MachineState,
   type Program,
 } from './machine-state.ts';
 import { type CheckedEffect, type CommandRun, parseInput, runCommand } from './run-command.ts';
 import { nextTimer, withoutTimer, withTimer } from './timers.ts';
-
-/** Notifies the host that a channel has new messages. */
-export interface ChannelNews {
-  readonly type: 'BroadcastMessage';
-  readonly topic: string;
-}
-
-export type HostEffect = ChannelNews | MachineAlert;
 
 type When = Pick<KernelState, 'op' | 'timestamp'> & { readonly version?: number };
 
@@ -64,7 +56,7 @@ class Run {
   position: number;
   installed: Installed;
   timers: Entries;
-  readonly effects: HostEffect[] = [];
+  readonly effects: MachineEffect[] = [];
   private readonly program: Program;
   private readonly before: MachineState;
   private readonly when: When;
@@ -118,7 +110,7 @@ class Run {
     return true;
   }
 
-  finish(reply: Uint8Array, storedReply: Uint8Array): Applied<MachineState> {
+  finish(reply: Uint8Array, storedReply: Uint8Array): Applied<MachineState, MachineEffect> {
     const { before, installed, timers, history, effects } = this;
     const kernel = movedTo(before.kernel, this.position, this.when);
     const state = { kernel, installed, failedVersion: before.failedVersion, timers, history };
@@ -180,7 +172,7 @@ export function applyCalls(
   installed: Installed,
   calls: readonly Call[],
   when: When,
-): Applied<MachineState> {
+): Applied<MachineState, MachineEffect> {
   const run = new Run(program, state, installed, when);
   const first = run.position + 1;
   const { op, timestamp } = when;
@@ -227,7 +219,7 @@ export function fireTimers(
   state: MachineState,
   installed: Installed,
   when: When,
-): Applied<MachineState> {
+): Applied<MachineState, MachineEffect> {
   const run = new Run(program, state, installed, when);
   for (let fired = 0; fired < timersPerOpMax; fired++) if (!run.fire()) break;
   // Change nothing if no timer was due. A new primary may propose the command again after the timers have fired.

@@ -16,14 +16,22 @@ import { Entries } from './entries.ts';
 import { machineHeapModel } from './heap-model.ts';
 import { emptyHistory } from './history.ts';
 import { messageFeed } from './message-feed.ts';
-import { type MachineState, type Program, sizeOfState, WrongMachineError } from './machine-state.ts';
+import {
+  type MachineEffect,
+  type MachineState,
+  type Program,
+  sizeOfState,
+  WrongMachineError,
+} from './machine-state.ts';
 import { readAsk, readSystemCommand } from './requests.ts';
 import { encodeState, hashState, MachineDecoder } from './state-codec.ts';
 import { nextTimer } from './timers.ts';
 import { applySetMachine, createUpgrader, type Rollout } from './upgrades.ts';
 
 /** An application's machine behind the interfaces through which the host runs the table kernel. */
-export interface CustomStateMachine extends StateMachine<MachineState>, ChangeFeed<MachineState> {
+export interface CustomStateMachine
+  extends StateMachine<MachineState, MachineEffect>,
+    ChangeFeed<MachineState, MachineEffect> {
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
   readonly needsUpgrade: (body: Uint8Array, versionInForce: number) => boolean;
   readonly access: AccessPolicy<MachineState>;
@@ -52,7 +60,7 @@ function applyToKernel(
   tables: KernelStateMachine,
   state: MachineState,
   request: AppliedRequest,
-): Applied<MachineState> {
+): Applied<MachineState, MachineEffect> {
   const applied = tables.apply(state.kernel, request);
   const kernel = applied.state;
   // Drop the retained messages at the first command after a restore. A restored cluster issues new positions, so a
@@ -66,7 +74,7 @@ function apply(
   tables: KernelStateMachine,
   state: MachineState,
   request: AppliedRequest,
-): Applied<MachineState> {
+): Applied<MachineState, MachineEffect> {
   const system = request.client === systemClient ? readSystemCommand(request.body) : null;
   if (system?.type === 'SetMachine') return applySetMachine(program, state, system, request);
   const { installed } = state;
@@ -103,7 +111,7 @@ export function createCustomStateMachine(program: Program, options: CustomOption
     },
     needsUpgrade: (body, version) => isForOperators(body) && tables.needsUpgrade?.(body, version) === true,
     apply: (state, request) => apply(program, tables, state, request),
-    restoreReply: (stored) => tables.restoreReply?.(stored) ?? stored,
+    restoreReply: (stored) => tables.restoreReply(stored),
     query: (state, body, present) => {
       const ask = readAsk(body);
       return ask === null ? queryTables(state, body, present) : answerAsk(program, state, ask, present?.caller);
@@ -122,12 +130,12 @@ export function createCustomStateMachine(program: Program, options: CustomOption
       return timer && { atUs: timer.atUs, body: fireTimersBody };
     },
     firstCommand: (state) => {
-      const finishRestore = tables.firstCommand?.(state.kernel) ?? null;
+      const finishRestore = tables.firstCommand(state.kernel);
       const upgrade = finishRestore === null ? upgradeOf(state) : null;
       return upgrade === null ? finishRestore : () => upgrade;
     },
-    refounded: (state, cluster) => withKernel(state, tables.refounded?.(state.kernel, cluster)),
-    branch: (state) => withKernel(state, tables.branch?.(state.kernel)),
+    refounded: (state, cluster) => withKernel(state, tables.refounded(state.kernel, cluster)),
+    branch: (state) => withKernel(state, tables.branch(state.kernel)),
     ...messageFeed(advice),
   };
 }

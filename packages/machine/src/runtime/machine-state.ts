@@ -1,4 +1,4 @@
-import type { KernelState } from '@kimberlite/kernel';
+import type { Effect, KernelState } from '@kimberlite/kernel';
 import { versionsOf } from '../define-machine.ts';
 import type { AnyMachine } from '../definition.ts';
 import type { Entries } from './entries.ts';
@@ -57,9 +57,21 @@ export const machineAlert = (message: string): MachineAlert => ({
   message,
 });
 
+/** Notifies the host that a channel has new messages. */
+export interface ChannelNews {
+  readonly type: 'BroadcastMessage';
+  readonly topic: string;
+}
+
+/** What a machine's requests pass to the host. An operator's command has the effects of the table kernel. */
+export type MachineEffect = ChannelNews | MachineAlert | Effect;
+
 /** The message of the first mistake among a request's effects, or null. */
-export const machineAlertIn = (effects: readonly unknown[]): string | null =>
-  (effects as readonly Partial<MachineAlert>[]).find(({ alert }) => alert === 'MachineFailed')?.message ?? null;
+export function machineAlertIn(effects: readonly MachineEffect[]): string | null {
+  for (const effect of effects)
+    if (effect.type === 'TriggerAlert' && effect.alert === 'MachineFailed') return effect.message;
+  return null;
+}
 
 /**
  * The data needs code that this process lacks. The replica must stop, because any outcome would differ from its peers'.

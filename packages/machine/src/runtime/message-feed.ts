@@ -12,10 +12,9 @@ import {
   type RoutedSlice,
   type Working,
 } from '@kimberlite/wire';
-import type { HostEffect } from './apply-commands.ts';
 import { droppedThrough, inboxChannel, messagesAfter, type StoredMessage, topicChannel } from './history.ts';
 import { batchLengthMax } from './limits.ts';
-import type { MachineState } from './machine-state.ts';
+import type { MachineEffect, MachineState } from './machine-state.ts';
 import { readSubscribe } from './requests.ts';
 
 // Serves subscriptions from a machine's retained messages. The host sees all topics and inboxes as one change stream,
@@ -157,7 +156,7 @@ class ChannelRouting implements ChangeRouting<MachineState> {
  * Creates the feed for subscriptions to topics and inboxes. Any other watch, such as one of a table, fails with the
  * message `advice`.
  */
-export function messageFeed(advice: string): ChangeFeed<MachineState> {
+export function messageFeed(advice: string): ChangeFeed<MachineState, MachineEffect> {
   return {
     watch: (body) => {
       const wanted = readSubscribe(body);
@@ -166,7 +165,7 @@ export function messageFeed(advice: string): ChangeFeed<MachineState> {
     },
     routing: () => new ChannelRouting(),
     messages: (effects) => {
-      const hasMessages = (effects as readonly HostEffect[]).some(({ type }) => type === 'BroadcastMessage');
+      const hasMessages = effects.some(({ type }) => type === 'BroadcastMessage');
       return { topics: new Set(hasMessages ? [topic] : []), notices: [] };
     },
   };

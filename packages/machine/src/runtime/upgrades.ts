@@ -10,6 +10,7 @@ import {
   describeThrown,
   type Installed,
   machineAlert,
+  type MachineEffect,
   type MachineState,
   type Program,
   requireSynchronous,
@@ -66,7 +67,7 @@ export function applySetMachine(
   state: MachineState,
   { name, from, version }: SetMachine,
   request: AppliedRequest,
-): Applied<MachineState> {
+): Applied<MachineState, MachineEffect> {
   const { installed, kernel } = state;
   // Ignore an upgrade that has already been applied or has failed, because a new primary may propose it again.
   if (from !== (installed?.machine.version ?? 0) || version <= state.failedVersion) {

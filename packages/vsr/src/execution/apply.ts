@@ -90,7 +90,7 @@ export function applyReady<S>(r: Replica<S>): boolean {
  * Applies one committed op. Offline replay uses this too. It may throw `SegmentUnavailable`, or `SearchDeferred` if
  * `defers` is set. Calling it again then continues the op at the interrupted request.
  */
-export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): void {
+export function applyOp<S, E>(r: Replica<S, E>, prepare: Prepare, defers = false): void {
   const { header } = prepare;
   assert(header.op === r.applied + 1, 'ops are applied in order');
   assert(header.parent === r.execution.appliedId, () => `op ${header.op} does not follow the applied op`);
@@ -121,16 +121,16 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): voi
   forgetBehind(r, header.op);
 }
 
-function applyBatch<S>(
-  r: Replica<S>,
+function applyBatch<S, E>(
+  r: Replica<S, E>,
   header: PrepareHeader,
   batch: readonly ClientRequest[],
   defers: boolean,
-): OpProgress {
+): OpProgress<E> {
   const deferring = defers ? r.segments.states : null;
   const { state, execution } = r;
   const { partial, appliedTimestamp } = execution;
-  const progress: OpProgress =
+  const progress: OpProgress<E> =
     partial === null
       ? {
           next: 0,
@@ -179,7 +179,12 @@ function applyBatch<S>(
 }
 
 /** Applies a request by the session rules (Table G). Returns true if it asks for a checkpoint at this op. */
-function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, progress: OpProgress): boolean {
+function applyRequest<S, E>(
+  r: Replica<S, E>,
+  header: PrepareHeader,
+  request: ClientRequest,
+  progress: OpProgress<E>,
+): boolean {
   const { op, timestamp } = header;
   if (request.client === systemClient) return applySystemRequest(r, header, request, progress);
   const entry = r.clientTable.sessions.get(request.client);
@@ -235,11 +240,11 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
   }
 }
 
-function applySystemRequest<S>(
-  r: Replica<S>,
+function applySystemRequest<S, E>(
+  r: Replica<S, E>,
   header: PrepareHeader,
   request: ClientRequest,
-  progress: OpProgress,
+  progress: OpProgress<E>,
 ): boolean {
   const system = decodeSystemOp(request.body);
   if (system === null) return false;
@@ -251,7 +256,12 @@ function applySystemRequest<S>(
   return applied.checkpoint === true;
 }
 
-function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, progress: OpProgress): Applied<S> {
+function execute<S, E>(
+  r: Replica<S, E>,
+  header: PrepareHeader,
+  request: ClientRequest,
+  progress: OpProgress<E>,
+): Applied<S, E> {
   const { op, timestamp } = header;
   const { client, session, checksum, body, sender } = request;
   const version = r.versions.inForce;

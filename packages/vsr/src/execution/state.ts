@@ -2,10 +2,10 @@ import type { Checksum, PrepareHeader } from '@kimberlite/base';
 import type { DurableState } from '../protocol/durable-state.ts';
 
 /** The progress within one op. */
-export interface OpProgress {
+export interface OpProgress<E = unknown> {
   /** The index of the next request. */
   next: number;
-  readonly effects: unknown[];
+  readonly effects: E[];
   readonly versionBefore: number;
   changedBytes: number;
   replayUs: number;
@@ -19,12 +19,12 @@ export interface OpProgress {
   isPrefetched?: boolean;
 }
 
-export interface ExecutionState<S> {
+export interface ExecutionState<S, E = unknown> {
   /**
    * The op after the applied one, if a lost segment or a prefetch has interrupted it. The sessions include its finished
    * requests. The replica's state does not, so that no reader sees part of an op.
    */
-  partial: Readonly<OpProgress & { state: S }> | null;
+  partial: Readonly<OpProgress<E> & { state: S }> | null;
   /** False while the checkpoint for the applied op is being read or fetched. Nothing is applied or served meanwhile. */
   stateLoaded: boolean;
   /** Id and timestamp of the applied op: the next one must link to it. */
@@ -34,7 +34,7 @@ export interface ExecutionState<S> {
   replayUntil: number;
 }
 
-export const createExecutionState = <S>(from: PrepareHeader, durable: DurableState): ExecutionState<S> => ({
+export const createExecutionState = <S, E>(from: PrepareHeader, durable: DurableState): ExecutionState<S, E> => ({
   partial: null,
   stateLoaded: durable.checkpoints.length === 0 && !durable.replaced && durable.quarantined === 0,
   appliedId: from.id,
@@ -42,4 +42,4 @@ export const createExecutionState = <S>(from: PrepareHeader, durable: DurableSta
   replayUntil: 0,
 });
 
-export const cloneExecutionState = <S>(execution: ExecutionState<S>): ExecutionState<S> => ({ ...execution });
+export const cloneExecutionState = <S, E>(execution: ExecutionState<S, E>): ExecutionState<S, E> => ({ ...execution });

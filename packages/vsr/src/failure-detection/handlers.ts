@@ -67,7 +67,7 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
  * that the rest of the step could undo. Messages that the step has already queued are returned first: a backup needs
  * `start_view` before any heartbeat, and a commit may wait for an ack.
  */
-export function keepAlive<S>(r: Replica<S>): Effect[] {
+export function keepAlive<S, E = unknown>(r: Replica<S, E>): Effect<E>[] {
   if (r.shutdown.stopped) return [];
   if (isNormalPrimary(r)) sendHeartbeat(r);
   else if (isNormalBackup(r)) answerHeartbeat(r, { from: primaryOf(r, r.view), number: r.detector.heartbeatSeen });
@@ -79,11 +79,11 @@ export function keepAlive<S>(r: Replica<S>): Effect[] {
  * be seconds away. Returns the messages to send, and the timeout that the host should hold back because its message may
  * be queued after that data.
  */
-export function noteArrival<S>(
-  r: Replica<S>,
+export function noteArrival<S, E = unknown>(
+  r: Replica<S, E>,
   from: number,
   nowUs: number,
-): { readonly messages: Effect[]; readonly timeout: TimerName | null } {
+): { readonly messages: Effect<E>[]; readonly timeout: TimerName | null } {
   const { heardUs, primaryHeardUs } = r.detector;
   const isFromPrimary = from === primaryOf(r, r.view);
   noteSupply(r, from, nowUs);

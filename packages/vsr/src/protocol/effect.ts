@@ -16,8 +16,11 @@ import type { TimerName } from './event.ts';
 import type { Membership } from './group.ts';
 import type { Message } from './message.ts';
 
-/** An action that a step asks the host to perform. The host need not preserve the order of a step's effects. */
-export type Effect =
+/**
+ * An action that a step asks the host to perform. The host need not preserve the order of a step's effects. `E` is the
+ * type of the state machine's own effects, which `apply-effects` carries.
+ */
+export type Effect<E = unknown> =
   | { readonly type: 'send-message'; readonly to: ReplicaId; readonly message: Message }
   /** Sends one message to several replicas. */
   | { readonly type: 'broadcast'; readonly to: readonly ReplicaId[]; readonly message: Message }
@@ -83,7 +86,7 @@ export type Effect =
   | { readonly type: 'read-from-log'; readonly op: Op; readonly id: Checksum }
   | { readonly type: 'notify-client'; readonly client: ClientId; readonly reply: ClientReply }
   /**
-   * The state machine's opaque effects. `primary` is false on backups. `replay` is true for ops that are applied again.
+   * The state machine's effects. `primary` is false on backups. `replay` is true for ops that are applied again.
    */
   | {
       readonly type: 'apply-effects';
@@ -91,7 +94,7 @@ export type Effect =
       readonly timestamp: Timestamp;
       readonly primary: boolean;
       readonly replay: boolean;
-      readonly effects: readonly unknown[];
+      readonly effects: readonly E[];
     }
   /** The result of `replace-member`. */
   | {
@@ -126,8 +129,8 @@ export type Effect =
   | { readonly type: 'stopped' };
 
 /** Removes the messages to peers from index `start` on, and returns them in order. */
-export function takeMessages(effects: Effect[], start: number): Effect[] {
-  const messages: Effect[] = [];
+export function takeMessages<E>(effects: Effect<E>[], start: number): Effect<E>[] {
+  const messages: Effect<E>[] = [];
   for (const effect of effects.splice(start))
     (effect.type === 'send-message' || effect.type === 'broadcast' ? messages : effects).push(effect);
   return messages;

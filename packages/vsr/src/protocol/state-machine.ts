@@ -29,14 +29,14 @@ export interface AppliedRequest {
   readonly rowsMax?: number | undefined;
 }
 
-export interface Applied<State> {
+export interface Applied<State, E = unknown> {
   readonly state: State;
   /** What the primary sends to the client. */
   readonly reply: Uint8Array;
   /** What the session table keeps, identical on every replica. Defaults to `reply`. */
   readonly storedReply?: Uint8Array;
-  /** Opaque effects, passed to the host in order. */
-  readonly effects: readonly unknown[];
+  /** The replica passes them to the host in order, and does not read them. */
+  readonly effects: readonly E[];
   /**
    * About how many bytes of the state it changed, equal on every replica. With segments, they bring the next checkpoint
    * nearer.
@@ -263,76 +263,18 @@ export type AuditStep =
   | { readonly type: 'damaged'; readonly where: string };
 
 /**
- * The replicated state machine. It must be deterministic and must not throw on any body. Earlier states stay valid and
- * unchanged, which makes it cheap to clone a replica or query a captured state.
+ * What every replicated state machine has. It must be deterministic and must not throw on any body. Earlier states stay
+ * valid and unchanged, which makes it cheap to clone a replica or query a captured state. `E` is the type of its effects.
  */
-export interface StateMachine<State> {
+export interface CoreStateMachine<State, E = unknown> {
   readonly initial: () => State;
-  readonly apply: (state: State, request: AppliedRequest) => Applied<State>;
-  /** Estimates a valid request that the primary admits. Without it, requests are batched by their size alone. */
-  readonly weigh?: (state: State, request: Pick<AppliedRequest, 'checksum' | 'body'>) => RequestLoad;
-  /** The log time until which the primary keeps a group's requests queued. It needs `weigh`. */
-  readonly fencedUntilUs?: (state: State, group: number) => number;
-  /** Whether the answer to this query refers its caller to another cluster, so that it need not wait for a position. */
-  readonly isServedElsewhere?: (state: State, body: Uint8Array) => boolean;
-  /**
-   * Encodes what `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax`
-   * bytes. It is only called if `weigh` is defined too.
-   */
-  readonly describeSender?: (request: ProposedRequest, versionInForce?: number) => Uint8Array | undefined;
-  /**
-   * Replaces request bodies with the bodies to log, for example a function call with the writes that it made. It runs
-   * on the primary alone, before it prepares an op with a request that has `needsExpansion`. Returns bodies for the
-   * first requests of `op`: at least one, and each within the size limit of a request. The remaining requests stay
-   * queued. It need not be deterministic, and its result may be discarded. `state` may lack ops that are in flight, so
-   * `apply` must check whatever a body relies on.
-   */
-  readonly expand?: (state: State, op: ProposedOp) => readonly Uint8Array[];
-  /**
-   * Called when the replica leaves a view or replaces its state. Whatever `expand` has kept for later is then stale.
-   */
-  readonly discardExpansions?: () => void;
-  /**
-   * Turns a `storedReply` back into a reply for a repeated request. Must not throw.
-   * @default the identity function
-   */
-  readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
-  /**
-   * Whether a `storedReply` belongs to a halted request. Such a request stopped partway, and the client must resend its
-   * remaining commands before anything later. The requests that the client sent meanwhile are applied with `isHalted`,
-   * and must be halted too.
-   */
-  readonly isHaltedReply?: (stored: Uint8Array) => boolean;
-  /**
-   * Removes data that was deleted from `state` from a stored reply, or returns the same bytes. The result is replicated
-   * and must still tell the client whether its request took effect. Must not throw.
-   * @default returns `stored`
-   */
-  readonly eraseReply?: (state: State, stored: Uint8Array) => Uint8Array;
+  readonly apply: (state: State, request: AppliedRequest) => Applied<State, E>;
   /** Answers a query without changing the state. An invalid query yields an encoded error, not an exception. */
   readonly query: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array;
-  /** If given, the replica uses it instead of `query`. It returns the same answer, or a way to compute it in slices. */
-  readonly startQuery?: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array | RunningQuery;
-  /**
-   * Identifies the code that answers queries now, in at most 64 bytes. A backup serves linearizable reads only if its
-   * id equals the primary's.
-   * @default returns ''
-   */
-  readonly codeId?: () => string;
-  /**
-   * Whether the query may depend on what a replica keeps from earlier ones, so that they must all go to the primary.
-   */
-  readonly needsPrimary?: (body: Uint8Array) => boolean;
   /** Position of the last command applied. */
   readonly position: (state: State) => number;
   /** Hex digest of the state, maintained incrementally; equal on all replicas at equal ops. */
   readonly stateHash: (state: State) => string;
-  /**
-   * The approximate size of the state, which sets the checkpoint interval. It must be equal on all replicas at equal
-   * ops, including one that decoded the state.
-   * @default 0
-   */
-  readonly sizeBytes?: (state: State) => number;
   /**
    * Encodes the state lazily. Equal states produce equal bytes. If the reader passes true to `next`, it needs the
    * returned piece only until its following call.
@@ -340,34 +282,132 @@ export interface StateMachine<State> {
   readonly encode: (state: State) => Iterable<Uint8Array>;
   /** Creates a decoder for the output of `encode`, which may arrive in pieces of any size. */
   readonly decoder: () => StateDecoder<State>;
-  /** If given, checkpoints use it instead of `encode` from protocol version 4. Each call creates a cache. */
-  readonly segmented?: (options: SegmentOptions) => SegmentedStates<State>;
+}
+
+/**
+ * Lets the primary batch requests by their work, share its queue between groups and log their senders. Without `weigh`,
+ * it batches requests by their size alone, and calls neither of the other two.
+ */
+export interface AdmissionCapability<State> {
+  /** Estimates a valid request that the primary admits. */
+  readonly weigh: (state: State, request: Pick<AppliedRequest, 'checksum' | 'body'>) => RequestLoad;
+  /** The log time until which the primary keeps a group's requests queued. */
+  readonly fencedUntilUs: (state: State, group: number) => number;
+  /**
+   * Encodes what `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax`
+   * bytes.
+   */
+  readonly describeSender: (request: ProposedRequest, versionInForce?: number) => Uint8Array | undefined;
+}
+
+/** Lets the primary run a mutation once, outside the log, and log its result instead of the call. */
+export interface MutationCapability<State> {
+  /**
+   * Replaces request bodies with the bodies to log, for example a function call with the writes that it made. It runs
+   * on the primary alone, before it prepares an op with a request that has `needsExpansion`. Returns bodies for the
+   * first requests of `op`: at least one, and each within the size limit of a request. The remaining requests stay
+   * queued. It need not be deterministic, and its result may be discarded. `state` may lack ops that are in flight, so
+   * `apply` must check whatever a body relies on.
+   */
+  readonly expand: (state: State, op: ProposedOp) => readonly Uint8Array[];
+  /**
+   * Called when the replica leaves a view or replaces its state. Whatever `expand` has kept for later is then stale.
+   */
+  readonly discardExpansions: () => void;
+}
+
+/** Lets the state machine have the primary propose commands that no client has sent. */
+export interface SchedulingCapability<State> {
   /**
    * The next scheduled command, or null. The primary proposes it as a sessionless request from `systemClient` and
    * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed. With
    * `isGrowthStopped`, the command should postpone work that adds data.
    */
-  readonly due?: (state: State, isGrowthStopped?: boolean) => DueCommand | null;
+  readonly due: (state: State, isGrowthStopped?: boolean) => DueCommand | null;
   /** A background command, or null. The primary proposes it like those of `due`, but only when idle. */
-  readonly unfinished?: (state: State) => Uint8Array | null;
-  /**
-   * Converts a restored state into the first state of `cluster`, which issues its own positions.
-   * @default the identity function
-   */
-  readonly refounded?: (state: State, cluster?: ClusterId) => State;
+  readonly unfinished: (state: State) => Uint8Array | null;
   /**
    * A command that must precede all others, as a function of the agreed wall clock in microseconds since 1970. The
    * primary proposes it like those of `due`. Null: the state needs none.
    */
-  readonly firstCommand?: (state: State) => ((clockUs: number) => Uint8Array) | null;
+  readonly firstCommand: (state: State) => ((clockUs: number) => Uint8Array) | null;
+}
+
+/** Interprets the replies that the session table stores, which are otherwise only bytes to the replica. */
+export interface ReplyCapability<State> {
+  /**
+   * Turns a `storedReply` back into a reply for a repeated request. Must not throw.
+   * @default the identity function
+   */
+  readonly restoreReply: (stored: Uint8Array) => Uint8Array;
+  /**
+   * Whether a `storedReply` belongs to a halted request. Such a request stopped partway, and the client must resend its
+   * remaining commands before anything later. The requests that the client sent meanwhile are applied with `isHalted`,
+   * and must be halted too.
+   */
+  readonly isHaltedReply: (stored: Uint8Array) => boolean;
+  /**
+   * Removes data that was deleted from `state` from a stored reply, or returns the same bytes. The result is replicated
+   * and must still tell the client whether its request took effect. Must not throw.
+   * @default returns `stored`
+   */
+  readonly eraseReply: (state: State, stored: Uint8Array) => Uint8Array;
+}
+
+/** Answers queries in slices, and decides which replica may answer one. */
+export interface QueryCapability<State> {
+  /** If given, the replica uses it instead of `query`. It returns the same answer, or a way to compute it in slices. */
+  readonly startQuery: (state: State, body: Uint8Array, present?: Present<State>) => Uint8Array | RunningQuery;
+  /**
+   * Identifies the code that answers queries now, in at most 64 bytes. A backup serves linearizable reads only if its
+   * id equals the primary's.
+   * @default returns ''
+   */
+  readonly codeId: () => string;
+  /**
+   * Whether the query may depend on what a replica keeps from earlier ones, so that they must all go to the primary.
+   */
+  readonly needsPrimary: (body: Uint8Array) => boolean;
+  /** Whether the answer to this query refers its caller to another cluster, so that it need not wait for a position. */
+  readonly isServedElsewhere: (state: State, body: Uint8Array) => boolean;
+}
+
+/** Lets the replica measure a large state, store it in segments, share it, restore it and check it for corruption. */
+export interface StorageCapability<State> {
+  /**
+   * The approximate size of the state, which sets the checkpoint interval. It must be equal on all replicas at equal
+   * ops, including one that decoded the state.
+   * @default 0
+   */
+  readonly sizeBytes: (state: State) => number;
+  /** If given, checkpoints use it instead of `encode` from protocol version 4. Each call creates a cache. */
+  readonly segmented: (options: SegmentOptions) => SegmentedStates<State>;
   /**
    * Returns an equal state to continue from while the given one is kept for reading.
    * @default the identity function
    */
-  readonly branch?: (state: State) => State;
-  /** Creates an auditor. Omit it if the state cannot be checked for corruption. */
-  readonly auditor?: () => StateAuditor<State>;
+  readonly branch: (state: State) => State;
+  /**
+   * Converts a restored state into the first state of `cluster`, which issues its own positions.
+   * @default the identity function
+   */
+  readonly refounded: (state: State, cluster?: ClusterId) => State;
+  /** Creates an auditor. Without it, the replica does not check the state for corruption. */
+  readonly auditor: () => StateAuditor<State>;
 }
+
+/**
+ * What the replica accepts: the core, and any members of the capabilities. An implementation that has all of a
+ * capability extends it, so that the compiler requires each member.
+ */
+export interface StateMachine<State, E = unknown>
+  extends CoreStateMachine<State, E>,
+    Partial<AdmissionCapability<State>>,
+    Partial<MutationCapability<State>>,
+    Partial<SchedulingCapability<State>>,
+    Partial<ReplyCapability<State>>,
+    Partial<QueryCapability<State>>,
+    Partial<StorageCapability<State>> {}
 
 /** The live data on a full heap, and the size at which growth stops. */
 export interface FullHeap {

@@ -177,8 +177,8 @@ export interface Messages {
   readonly notices: readonly NoticeTo[];
 }
 
-/** The watch interface of a state machine. */
-export interface ChangeFeed<State> {
+/** The watch interface of a state machine whose effects have type `E`. */
+export interface ChangeFeed<State, E = unknown> {
   /** Creates a reader from the output of `encodeChangeFilter`. Never throws. */
   readonly watch: (body: Uint8Array) => Result<ChangeReader<State>, { readonly message: string }>;
   /** Creates an empty routing for the topic of this reader. */
@@ -187,7 +187,7 @@ export interface ChangeFeed<State> {
   readonly movedTo?: (state: State, topic: string) => string | undefined;
   readonly liveCalls?: LiveCalls<State>;
   /** Extracts the topics and client notices from an op's effects. */
-  readonly messages: (effects: readonly unknown[]) => Messages;
+  messages(effects: readonly E[]): Messages;
 }
 
 /** A `BatchAfter` for changes in order. `isAfter` and `encode` take an index into them. */
