@@ -115,6 +115,16 @@ test('a transaction that the disks cannot store is refused without effect, and s
   expect(exec(remove(100)).result.results).toEqual([{ count: 100, more: true }]);
 });
 
+test('a refused transaction waits for space again once other deletes have made the state smaller', () => {
+  const { exec, rows } = filled({ count: 1 });
+  const commands = [{ type: 'DeleteWhere', table: 't', where: { kind: 0 }, limit: 10_000 }];
+  const remove = { type: 'Transaction', tenantId: 1, commands };
+  expect(exec(remove)).toMatchObject({ reason: 'disk-full' });
+  const removeOthers = { type: 'DeleteWhere', ...table, where: { kind: { gt: 0 } }, limit: 150 };
+  for (let i = 0; i < 4; i++) expect(exec(removeOthers).result.count).toBe(150);
+  expect(exec(remove)).toMatchObject({ result: { results: [{ count: rows / 4, more: false }] } });
+});
+
 test('under protocol version 4, a write to too many rows is refused instead of shortened', () => {
   const { exec, rows, expectGrowth } = filled({ versionMax: 4 });
   const remove = { type: 'DeleteWhere', ...table, where: { kind: { lt: 2 } } };

@@ -137,9 +137,10 @@ export function fitOp<S>(r: Replica<S>, timestamp: number, requests: readonly Cl
   const shortened = shorten(r, timestamp, first);
   r.mark(shortened === null ? 'op-waits-for-space' : 'op-limited');
   if (shortened !== null) return shortened;
-  if (space.outlook === 'exhausted')
-    space.refused = { bytes: Math.max(0, space.limitBytes - checkpointBytes(r)), untilUs: r.now + refusingUs };
-  else if (!isHopeless(r, timestamp, first)) {
+  if (space.outlook === 'exhausted') {
+    const bytes = Math.max(0, space.limitBytes - checkpointBytes(r));
+    space.refused = { bytes, stateBytes: wholeStateBytes(r), untilUs: r.now + refusingUs };
+  } else if (!isHopeless(r, timestamp, first)) {
     space.wantedBytes = fitted.excess.bytes;
     space.waitingClient = first.client === systemClient ? null : first.client;
   }
@@ -162,12 +163,13 @@ export function withWaitingFirst<S, R extends ClientRequest>(
 }
 
 /**
- * Whether the request needs more space than there was at a recent refusal. Waiting for space stalls all clients, so a
- * client that repeats a refused request must not cause a new wait each time.
+ * Whether the request needs more space than there was at a recent refusal, plus what has been deleted since. Waiting for
+ * space stalls all clients, so a client that repeats a refused request must not cause a new wait each time.
  */
 function isHopeless<S>(r: Replica<S>, timestamp: number, request: ClientRequest): boolean {
   const { refused } = r.space;
   if (refused === null || r.now >= refused.untilUs) return false;
   const { excess } = dryRun(r, timestamp, [request], isInForce('limited-ops', r.versions.inForce) ? 1 : undefined);
-  return excess !== undefined && excess.bytes - checkpointBytes(r) > refused.bytes;
+  const freedBytes = Math.max(0, refused.stateBytes - wholeStateBytes(r));
+  return excess !== undefined && excess.bytes - checkpointBytes(r) > refused.bytes + freedBytes;
 }

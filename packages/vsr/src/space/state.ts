@@ -24,10 +24,10 @@ export interface SpaceState {
    */
   waitingClient: string | null;
   /**
-   * The bytes that were available to an op at the last refusal, after space had been freed. Until `untilUs`, an op that
-   * needs more is refused without waiting.
+   * The bytes that were available to an op at the last refusal, after space had been freed, and the state's size then.
+   * Until `untilUs`, an op that needs more is refused without waiting, unless the state has shrunk by the difference.
    */
-  refused: { readonly bytes: number; readonly untilUs: number } | null;
+  refused: { readonly bytes: number; readonly stateBytes: number; readonly untilUs: number } | null;
   /** No scheduled command is proposed before this time, because the last could not fit. */
   dueAfterUs: number;
 }
