@@ -472,6 +472,9 @@ importers:
       '@kimberlite/machine':
         specifier: workspace:*
         version: link:../machine
+      '@kimberlite/node-base':
+        specifier: workspace:*
+        version: link:../node-base
       '@kimberlite/replay':
         specifier: workspace:*
         version: link:../replay
@@ -551,6 +554,24 @@ importers:
       '@types/range-parser':
         specifier: ^1.2.7
         version: 1.2.7
+
+  packages/node-base:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kimberlite/host':
+        specifier: workspace:*
+        version: link:../host
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
 
   packages/operations:
     dependencies:

@@ -30,6 +30,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
     may: ['base', 'kernel', 'vsr', 'log', 'wire', 'adapter', 'host', 'machine', 'client', 'functions', 'tooling'],
     pure: false,
   },
+  'node-base': { path: 'packages/node-base', may: ['base', 'kernel', 'wire', 'host', 'client'], pure: false },
   node: {
     path: 'packages/node',
     may: [
@@ -45,6 +46,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
       'auth',
       'client',
       'functions',
+      'node-base',
     ],
     pure: false,
   },

@@ -25,6 +25,7 @@ const counts: Record<string, number> = {
   log: 30,
   machine: 0,
   node: 0,
+  'node-base': 0,
   operations: 0,
   packaging: 0,
   replay: 0,

@@ -10,6 +10,7 @@ import {
   SegmentUnavailable,
 } from '@kimberlite/base';
 import { type Disk, formatLog, type FormatOptions, type Geometry, type LogError, openLog } from '@kimberlite/log';
+import { nodeCrc32, nodeHasher, StartError } from '@kimberlite/node-base';
 import {
   type DurableState,
   encodeDurableState,
@@ -26,8 +27,6 @@ import { createDirectory, type DataDirectory, openDataDirectory } from './storag
 import { createMemoryDisk } from './storage/memory-disk.ts';
 import { beginRestore, endRestore, refuseUnfinishedRestore } from './storage/restore-marker.ts';
 import { claimUnformatted } from './storage/machine-marker.ts';
-import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
-import { StartError } from './platform/start-error.ts';
 
 /**
  * Creates and formats the data directory of a new node. Rejects with `StartError` if it already holds data: a node that

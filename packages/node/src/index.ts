@@ -29,10 +29,8 @@ export type { ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin/admin-
 export { isUnfinishedRestore } from './storage/restore-marker.ts';
 export { formatJoining, formatNode, formatReplacement, formatRestored } from './format-node.ts';
 export { createClock } from './platform/clock.ts';
-export { heapFlags } from './platform/heap-limit.ts';
 export { HeldFiles } from './storage/open-files.ts';
 export { ListenError } from './network/listen.ts';
-export { nodeCrc32, nodeDecodeText, nodeHasher } from './platform/checksums.ts';
 export { type RunOptions, runNode } from './run-node.ts';
 export { NodeSecrets } from './secrets/node-secrets.ts';
 export { redactSecrets } from './secrets/redact.ts';
@@ -48,15 +46,12 @@ export {
   type SecretValues,
 } from './secrets/secrets-file.ts';
 export { startCollection } from './platform/early-collector.ts';
-export { collectYoung } from './platform/process-heap.ts';
 export { replacePrivateFile } from './platform/replace-file.ts';
-export { StartError } from './platform/start-error.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
 export { type ModuleOutline, moduleOutlinePath } from './assembly/module-outline.ts';
 export { isCrons, nextCronTime, scheduleCrons } from '@kimberlite/functions/runtime';
 export type { Reloaded } from './functions/node-functions.ts';
 export { version } from './platform/version.ts';
-export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from '@kimberlite/base';
 export type {
   LoadedBundle,
@@ -87,3 +82,12 @@ export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';
 export { foundingSizeOf } from './peers/wiped-peer-check.ts';
 export { webhookTestPath } from './webhook/node-webhook.ts';
 export { readWebhookUrl } from './webhook/receiver.ts';
+export {
+  collectYoung,
+  decodeTextFile,
+  heapFlags,
+  nodeCrc32,
+  nodeDecodeText,
+  nodeHasher,
+  StartError,
+} from '@kimberlite/node-base';

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import type { Logger } from '@kimberlite/host';
+import { decodeNatively, StartError } from '@kimberlite/node-base';
 import { explainProblems, type ConfigProblem } from './config/config-problem.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RereadConfig } from './config/live-settings.ts';
@@ -7,10 +8,8 @@ import type { Pages } from './admin/admin-http.ts';
 import { containApplication } from './containment/contain-application.ts';
 import { watchdog } from './containment/watchdog.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
-import { decodeNatively } from './platform/checksums.ts';
 import { tuneV8 } from './platform/v8-options.ts';
 import { ListenError } from './network/listen.ts';
-import { StartError } from './platform/start-error.ts';
 import { type RunningNode, startNode } from './start-node.ts';
 
 /** Options for {@link runNode}. */

@@ -3,13 +3,13 @@ import { clientId, err, ok, op, protocolVersion, sessionNumber, sha256Hasher, ti
 import type { CommandResult } from '@kimberlite/client/embedded';
 import { decodeOutcomes, joinCommands } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
-import { type Answer, lengthOf, notApplied, retryHeaders, statusOf } from '../src/callers/answers.ts';
+import { type Answer, lengthOf, notApplied, retryHeaders, statusOf } from '../../node-base/src/answers.ts';
 import { ClaimSupport } from '../src/http-api/claim-support.ts';
 import { CommandQueue } from '../src/http-api/command-queue.ts';
 import { exec } from '../src/http-api/exec.ts';
 import { ExecResponse } from '../src/http-api/exec-response.ts';
 import { ResponseBudget } from '../src/http-api/response-budget.ts';
-import { Slots } from '../src/platform/slots.ts';
+import { Slots } from '../../node-base/src/slots.ts';
 import { inputAccountOf, InputScheduler } from '../src/network/client/input-scheduler.ts';
 
 // `/v1/exec` in front of the real state machine, without sockets or replication.

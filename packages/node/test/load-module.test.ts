@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { loadFunctions } from '../src/functions/load-functions.ts';
 import { loadMachine } from '../src/machine/load-machine.ts';
 import { loadModule } from '../src/modules/load-module.ts';
-import { nodeHasher } from '../src/platform/checksums.ts';
+import { nodeHasher } from '../../node-base/src/checksums.ts';
 import { moduleCases } from './module-cases.ts';
 
 function project(files: Record<string, string>): (name: string) => string {

@@ -45,7 +45,7 @@ const requireBuiltin = `const require = (id) => {
 };`;
 
 /** The packages in which a busy node spends its time. */
-const hotModule = /^packages\/(adapter|base|functions|host|kernel|language|log|node|vsr|wire)\//;
+const hotModule = /^packages\/(adapter|base|functions|host|kernel|language|log|node|node-base|vsr|wire)\//;
 
 /**
  * Bundles all code that runs under Node.js into a few files, because loading hundreds of modules would dominate the

@@ -1,5 +1,6 @@
 // Drives the state machine of a built checkout as a replica does.
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { onThread } from './on-thread.mjs';
@@ -13,7 +14,6 @@ const modules = {
   sdk: 'client/dist/internal.js',
   api: 'functions/dist/index.js',
   runtime: 'functions/dist/runtime/index.js',
-  platform: 'node/dist/platform/checksums.js',
 };
 
 /** Its clock stands still, so that no time limit ends an op early. */
@@ -30,6 +30,9 @@ async function importBuild(checkout) {
   (await load('node/dist/platform/v8-options.js')).tuneV8();
   const build = {};
   for (const [name, path] of Object.entries(modules)) build[name] = await load(path);
+  // Releases up to 0.6.0 have the checksums in the node.
+  const hasNodeBase = existsSync(join(checkout, 'packages/node-base/package.json'));
+  build.platform = await load(hasNodeBase ? 'node-base/dist/checksums.js' : 'node/dist/platform/checksums.js');
   build.platform.decodeNatively();
   return build;
 }

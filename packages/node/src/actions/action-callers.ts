@@ -6,7 +6,7 @@ import type { CallResult } from '@kimberlite/client/internal';
 import type { Action, Route } from '@kimberlite/functions';
 import { callerOf, denialOf, readsAllTables } from '@kimberlite/functions/runtime';
 import type { Credentials } from '@kimberlite/host';
-import { type Answer, type ErrorReport, refusal } from '../callers/answers.ts';
+import { type Answer, type ErrorReport, refusal } from '@kimberlite/node-base';
 import type { HttpCallers, Identity } from '../callers/http-callers.ts';
 import type { Share } from '../callers/subject-quotas.ts';
 import { type RunHandle, tooManyRuns } from './action-runs.ts';

@@ -1,8 +1,6 @@
 import { Share, YoungMap } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
-import { type Answer, errorAnswer, stoppingMessage } from '../callers/answers.ts';
-import { resultBytesOf } from '../gateway/encoded-answer.ts';
-import { expire } from '../platform/expire.ts';
+import { type Answer, errorAnswer, expire, resultBytesOf, stoppingMessage } from '@kimberlite/node-base';
 import type { ActionProcess, ProcessEvents } from './action-process.ts';
 import {
   actionMemoryBytesDefault,

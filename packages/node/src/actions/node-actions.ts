@@ -1,12 +1,12 @@
 import type { Action, Route } from '@kimberlite/functions';
 import { editionHas, type FunctionRun, Router } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
+import { memoryLimitBytes } from '@kimberlite/node-base';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { publicOrigins } from '../config/public-config.ts';
 import type { FunctionSource, ModuleToTry, NodeFunctions } from '../functions/node-functions.ts';
-import { memoryLimitBytes } from '../platform/memory-limit.ts';
 import { ActionChild, runInThisProcess } from './action-process.ts';
 import { ActionRuns, type ActionRunsOptions } from './action-runs.ts';
 import type { RunRequest } from './run.ts';

@@ -11,7 +11,7 @@
 
 import { type Account, Share } from '@kimberlite/base/internal';
 import type { Action, Route as RouteDefinition, RouteHttpOptions } from '@kimberlite/functions';
-import { bodyBytesMax } from '../callers/http-limits.ts';
+import { bodyBytesMax } from '@kimberlite/node-base';
 import { LongPolls } from './long-polls.ts';
 import { chunkBytesMax, downloadBytesMin } from './protocol/limits.ts';
 import type { Job } from './protocol/messages.ts';

@@ -1,7 +1,7 @@
 import type { Caller } from '@kimberlite/base';
 import type { Account } from '@kimberlite/base/internal';
 import type { Action, Route } from '@kimberlite/functions';
-import type { Answer } from '../callers/answers.ts';
+import type { Answer } from '@kimberlite/node-base';
 import type { ActionProcess } from './action-process.ts';
 import type { Job, Reply, ResponsePart, RunEnd } from './protocol/messages.ts';
 

@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Caller, createToken, generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { withUnverifiedSignIn } from '@kimberlite/auth/verifier';
 import type { SignTokenOptions } from '@kimberlite/functions';
+import { decodeTextFile } from '@kimberlite/node-base';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf } from '../config/security-config.ts';
-import { decodeTextFile } from '../platform/text-file.ts';
 
 export interface TokenSignerOptions {
   readonly config: NodeConfig;

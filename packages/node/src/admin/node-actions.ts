@@ -1,8 +1,8 @@
 import { type Host, type Logger, type MembersChanged, type Replaced } from '@kimberlite/host';
+import { expire } from '@kimberlite/node-base';
 import { encodeMembership, type MemberChange, type Membership, quorumsOfGroup } from '@kimberlite/vsr';
 import { parseAddress } from '../config/address.ts';
 import type { AdminActions, ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin-actions.ts';
-import { expire } from '../platform/expire.ts';
 
 /** How long a replacement may take to be committed. */
 const replaceMaxMs = 10_000;

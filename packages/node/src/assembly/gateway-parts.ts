@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { type ClientId, replicaId } from '@kimberlite/base';
 import { Flights } from '@kimberlite/client/embedded';
+import { nodeHasher } from '@kimberlite/node-base';
 import { membersOf, trustedState } from '@kimberlite/vsr';
 import { CallTokenChecker } from '../client-port/call-token-checker.ts';
 import { CallLinks } from '../gateway/call-links.ts';
 import { CallServer } from '../gateway/call-server.ts';
 import { Gateway } from '../gateway/gateway.ts';
-import { nodeHasher } from '../platform/checksums.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 export const versionInForce = (node: NodeAssembly): number => node.host.inspect()?.versions.inForce ?? 0;

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock, HostOptions } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
+import { defaultCacheBytes, nodeCrc32, nodeHasher } from '@kimberlite/node-base';
 import { membersOf } from '@kimberlite/vsr';
 import { timerWarnings } from '../monitoring/timer-warning.ts';
 import { ArchiveWarnings } from '../backup/archive-warnings.ts';
@@ -10,8 +11,6 @@ import { versionHoldWarnings } from '../config/version-hold.ts';
 import { chooseStateMachine } from '../machine/choose-state-machine.ts';
 import { claimForMachine } from '../storage/machine-marker.ts';
 import { createBusyMeter } from '../platform/busy-meter.ts';
-import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
-import { defaultCacheBytes } from '../platform/memory-limit.ts';
 import { createAppliedEffects } from './replica-effects.ts';
 import { version } from '../platform/version.ts';
 import type { NodeAssembly } from './node-assembly.ts';

@@ -1,7 +1,7 @@
+import { expire } from '@kimberlite/node-base';
 import type { LateFault } from '../containment/contain-application.ts';
 import { describeThrown } from '../containment/places.ts';
 import { formatAddress } from '../config/address.ts';
-import { expire } from '../platform/expire.ts';
 import type { RunningNode } from './running-node.ts';
 import { version } from '../platform/version.ts';
 import { announceHandover } from '../zones/announce-handover.ts';

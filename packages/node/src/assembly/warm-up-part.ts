@@ -1,6 +1,6 @@
 import { WarmUp } from '@kimberlite/functions/runtime';
+import { nodeHasher } from '@kimberlite/node-base';
 import { scheduleWarmUp } from '../functions/warm-up-schedule.ts';
-import { nodeHasher } from '../platform/checksums.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 export function startWarmUp({ host, functions, logger, closing }: NodeAssembly): void {

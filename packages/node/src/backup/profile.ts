@@ -2,11 +2,10 @@ import { createPublicKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { fingerprintOf } from '@kimberlite/auth/verifier';
 import { hasSignOuts, type KernelState } from '@kimberlite/kernel';
+import { decodeTextFile, nodeHasher } from '@kimberlite/node-base';
 import type { NodeParts } from '../monitoring/node-parts.ts';
 import { stateSize } from '../monitoring/state-size.ts';
 import { authModeOf } from '../config/security-config.ts';
-import { nodeHasher } from '../platform/checksums.ts';
-import { decodeTextFile } from '../platform/text-file.ts';
 import type { Profile } from './protocol.ts';
 
 /** The keys that decide whether a provider's token is accepted, and what it grants. */

@@ -1,7 +1,7 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { type CallDenial, type Credentials, notPublicMessage, signedOut } from '@kimberlite/host';
+import { type Answer, refusal } from '@kimberlite/node-base';
 import type { Authenticator, Login, LoginResult } from '../security/authenticator.ts';
-import { type Answer, refusal } from './answers.ts';
 import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
 
 export interface HttpCallersOptions extends SubjectQuotasOptions {

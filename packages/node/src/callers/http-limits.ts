@@ -1,5 +1,6 @@
-/** Bytes of one body: the largest command in base64, plus a margin. */
-export const bodyBytesMax = 4_194_304;
+import { bodyBytesMax } from '@kimberlite/node-base';
+
+export { bodyBytesMax };
 
 /** Bytes of the bodies of all running requests. */
 export const bodyBytesTotalMax = 16 * bodyBytesMax;

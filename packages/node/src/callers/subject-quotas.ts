@@ -7,10 +7,10 @@
 
 import type { Caller } from '@kimberlite/base';
 import { CallRates, isLimited, rateMessage, subjectKey, type SubjectLimits, visitorCallBytes } from '@kimberlite/host';
+import { type Answer, errorAnswer, notApplied } from '@kimberlite/node-base';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { pressureShare, type Visitors } from '../security/visitors.ts';
-import { type Answer, errorAnswer, notApplied } from './answers.ts';
 import { bodyBytesTotalMax, requestsMax } from './http-limits.ts';
 
 export interface SubjectQuotasOptions {

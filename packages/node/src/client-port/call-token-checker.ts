@@ -1,8 +1,8 @@
 import { type Caller, err, ok, visitorAt } from '@kimberlite/base';
 import type { TokenCheck, TokenVerdict } from '@kimberlite/host';
+import { expire } from '@kimberlite/node-base';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { Source } from '../network/client/source.ts';
-import { expire } from '../platform/expire.ts';
 import { type Authenticator, type LoginResult, notJwtMessage } from '../security/authenticator.ts';
 import { foreignCaller, vouchedCaller } from '../fleet/relay.ts';
 

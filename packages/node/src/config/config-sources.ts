@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
+import { decodeTextFile } from '@kimberlite/node-base';
 import { LineCounter, parseDocument } from 'yaml';
-import { decodeTextFile } from '../platform/text-file.ts';
 import { configKeys, keyDefinitions, keyNames, variableOf } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import { nearestName } from './nearest-name.ts';

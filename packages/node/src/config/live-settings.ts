@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Result } from '@kimberlite/base';
 import { type Logger, type SubjectLimits, visitorLimitsDefault } from '@kimberlite/host';
+import { truncateUtf8 } from '@kimberlite/node-base';
 import type { StatusWarning } from '@kimberlite/wire';
-import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import { type ConfigKeyName, keyDefinitions, keyNames } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';
 import type { LoadedConfig, NodeConfig } from './config.ts';

@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from '@kimberlite/host';
+import { truncateUtf8 } from '@kimberlite/node-base';
 import type { StatusWarning } from '@kimberlite/wire';
-import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import type { Owner } from './application-code.ts';
 import { PeerCrashes, readLines } from './peer-crashes.ts';
 import { placeOf } from './places.ts';

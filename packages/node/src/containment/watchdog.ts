@@ -1,9 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
 import { runInThisContext } from 'node:vm';
 import { isMainThread, Worker } from 'node:worker_threads';
-import { oldSpaceLimitBytes } from '../platform/heap-limit.ts';
-import { collectAtOnce } from '../platform/process-heap.ts';
-import { hasName } from '../security/certificates.ts';
+import { collectAtOnce, hasName, oldSpaceLimitBytes } from '@kimberlite/node-base';
 import { activity, entryDeadlineMs, entryStates, kinds, overdueKey, steps, words } from './activity.ts';
 import { noticeLinks, type NoticeTarget, type RelayedNotice } from './notice-thread.ts';
 import { type CrashMarkers, type WatchdogData, type WatchdogReport, watchdogThread } from './watchdog-thread.ts';

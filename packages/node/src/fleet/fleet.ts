@@ -2,10 +2,10 @@ import type { IncomingMessage } from 'node:http';
 import { clusterUri } from '@kimberlite/base';
 import type { MovedAccess } from '@kimberlite/client/embedded';
 import { findMove, type KernelState, leavingTenants, movedProblem } from '@kimberlite/kernel';
+import { type ErrorReport, hasName } from '@kimberlite/node-base';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf } from '../config/security-config.ts';
-import type { ErrorReport } from '../callers/answers.ts';
-import { type Certificates, coversUrl, hasName } from '../security/certificates.ts';
+import { type Certificates, coversUrl } from '../security/certificates.ts';
 import { andPublicAuthorities } from '../security/public-authorities.ts';
 import { createProof, type NodeClaims, type NodeProof, readProof, type Release } from './node-proof.ts';
 

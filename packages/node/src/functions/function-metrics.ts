@@ -1,7 +1,7 @@
 import type { FunctionRun, Functions } from '@kimberlite/functions/runtime';
+import { Durations } from '@kimberlite/node-base';
 import type { FunctionTotals } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
-import { Durations } from '../platform/durations.ts';
 
 interface Tally {
   readonly kind: FunctionRun['kind'];

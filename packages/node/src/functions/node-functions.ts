@@ -8,6 +8,7 @@ import {
   type SegmentReads,
 } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
+import { nodeHasher, truncateUtf8 } from '@kimberlite/node-base';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { currentTask, enter, Owner } from '../containment/application-code.ts';
@@ -17,8 +18,6 @@ import { Lifetime } from '../containment/lifetime.ts';
 import type { Refusals } from '../containment/refusals.ts';
 import { HandlerOutput, tapOutput } from '../logging/handler-output.ts';
 import { logModuleWarnings, ModuleError } from '../modules/load-module.ts';
-import { truncateUtf8 } from '../platform/truncate-utf8.ts';
-import { nodeHasher } from '../platform/checksums.ts';
 import type { SecretsChange } from '../secrets/node-secrets.ts';
 import { FailureLog } from './failure-log.ts';
 import { FunctionMetrics } from './function-metrics.ts';

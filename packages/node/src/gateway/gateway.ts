@@ -1,6 +1,7 @@
 import { isInForce } from '@kimberlite/base';
 import { type EncodedCommand, type Flights, retryableWithKey } from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
+import { decodeLazily } from '@kimberlite/node-base';
 import { encodeQueryCall, pack } from '@kimberlite/wire/client';
 import {
   type Addressed,
@@ -11,7 +12,6 @@ import {
   type Level,
   type Outgoing,
 } from './carriers.ts';
-import { decodeLazily } from './encoded-answer.ts';
 import { SdkClients, type SdkClientsOptions } from './sdk-clients.ts';
 
 export interface GatewayOptions extends SdkClientsOptions {

@@ -1,7 +1,7 @@
 import type { CallResult } from '@kimberlite/client/internal';
+import type { Answer, ErrorReport } from '@kimberlite/node-base';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import type { Answer, ErrorReport } from '../callers/answers.ts';
 import { call, type CallOptions } from './call.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import type { HttpRequest } from '../network/client/simple-request.ts';

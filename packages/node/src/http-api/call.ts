@@ -2,9 +2,17 @@ import { err, ok, type Result } from '@kimberlite/base';
 import { failedReport, successText } from '@kimberlite/client/embedded';
 import { type CallResult, encodeInput } from '@kimberlite/client/internal';
 import { isName } from '@kimberlite/kernel';
+import {
+  type Answer,
+  errorAnswer,
+  jsonAnswer,
+  refusal,
+  reportOf,
+  resultBytesOf,
+  retryHeaders,
+  statusOf,
+} from '@kimberlite/node-base';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, errorAnswer, jsonAnswer, refusal, reportOf, retryHeaders, statusOf } from '../callers/answers.ts';
-import { resultBytesOf } from '../gateway/encoded-answer.ts';
 import { type FunctionCall, linearizable } from '../gateway/gateway.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { keyOf } from './idempotency-key.ts';

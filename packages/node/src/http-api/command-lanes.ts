@@ -1,10 +1,9 @@
 import { assert, err, isInForce, ok } from '@kimberlite/base';
 import type { EncodedCommand, Sender } from '@kimberlite/client/embedded';
-import type { ErrorReport } from '../callers/answers.ts';
+import { type ErrorReport, Slots } from '@kimberlite/node-base';
 import { largeBatchesMax } from '../callers/http-limits.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { Gateway } from '../gateway/gateway.ts';
-import { Slots } from '../platform/slots.ts';
 import { CommandQueue, type Job, timedOut } from './command-queue.ts';
 
 export interface CommandLanesOptions {

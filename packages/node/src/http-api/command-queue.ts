@@ -7,10 +7,9 @@
 import { commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
 import type { CommandResult, EncodedCommand } from '@kimberlite/client/embedded';
 import { isCrowdedOut } from '@kimberlite/kernel';
+import { type ErrorReport, notApplied, type Slots } from '@kimberlite/node-base';
 import { batchOverheadBytes, chainCommand, compactItemBytesMax } from '@kimberlite/wire/client';
-import { type ErrorReport, notApplied } from '../callers/answers.ts';
 import { smallCommandsMax } from '../callers/http-limits.ts';
-import type { Slots } from '../platform/slots.ts';
 
 /** The commands of one HTTP request. */
 export interface Job {

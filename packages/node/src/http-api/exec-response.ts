@@ -1,6 +1,6 @@
 import type { CommandResult, EncodedCommand } from '@kimberlite/client/embedded';
+import { type Answer, type ErrorReport, notApplied, reportOf, retryHeaders, statusOf } from '@kimberlite/node-base';
 import { toJson } from '@kimberlite/wire';
-import { type Answer, type ErrorReport, notApplied, reportOf, retryHeaders, statusOf } from '../callers/answers.ts';
 import { responseBytesMax, rowReserveBytes, smallResponseBytes } from '../callers/http-limits.ts';
 import type { ResponseBudget } from './response-budget.ts';
 

@@ -1,6 +1,5 @@
 import { err, ok, type Result, type Role } from '@kimberlite/base';
 import { type CommandResult, type EncodedCommand, encodeJsonCommand } from '@kimberlite/client/embedded';
-import type { Steps } from '../network/client/input-scheduler.ts';
 import {
   type Answer,
   errorAnswer,
@@ -9,7 +8,8 @@ import {
   refusal,
   reportOf,
   statusOf,
-} from '../callers/answers.ts';
+} from '@kimberlite/node-base';
+import type { Steps } from '../network/client/input-scheduler.ts';
 import type { CommandQueue } from './command-queue.ts';
 import { ExecResponse, tooManyResponses } from './exec-response.ts';
 import { claimsOf, keyOf, withId } from './idempotency-key.ts';

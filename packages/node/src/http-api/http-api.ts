@@ -4,6 +4,15 @@ import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
 import type { Sender } from '@kimberlite/client/embedded';
 import type { Logger } from '@kimberlite/host';
+import {
+  type Answer,
+  errorAnswer,
+  type ErrorReport,
+  expire,
+  lengthOf,
+  refusal,
+  stoppingMessage,
+} from '@kimberlite/node-base';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
@@ -19,20 +28,10 @@ import { remoteAddressOf } from '../network/client/proxy-protocol.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { andThen, type Awaitable } from '../platform/awaitable.ts';
-import { expire } from '../platform/expire.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import type { Site } from '../site/site.ts';
-import {
-  type Answer,
-  endpointsHeader,
-  errorAnswer,
-  type ErrorReport,
-  lengthOf,
-  nameEndpoints,
-  refusal,
-  stoppingMessage,
-} from '../callers/answers.ts';
+import { endpointsHeader, nameEndpoints } from '../callers/endpoints-header.ts';
 import { call, type CallOptions, callPath, type CallTarget, callTargetOf } from './call.ts';
 import { callAction } from './call-action.ts';
 import { ClaimSupport } from './claim-support.ts';

@@ -10,8 +10,8 @@ import {
   validate,
   windowTenant,
 } from '@kimberlite/kernel';
+import { type Answer, refusal } from '@kimberlite/node-base';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, refusal } from '../callers/answers.ts';
 import { largeLengthOf } from './large-json.ts';
 import { commandsMax } from '../callers/http-limits.ts';
 import { sizeProblem } from './read-body.ts';

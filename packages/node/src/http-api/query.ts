@@ -3,7 +3,6 @@ import { KimberliteError } from '@kimberlite/client';
 import { answerOf, awaitTimestamp, encodeJsonQuery } from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
 import { isRecord } from '@kimberlite/kernel';
-import type { Steps } from '../network/client/input-scheduler.ts';
 import {
   type Answer,
   errorAnswer,
@@ -12,7 +11,8 @@ import {
   lengthOf,
   refusal,
   reportOf,
-} from '../callers/answers.ts';
+} from '@kimberlite/node-base';
+import type { Steps } from '../network/client/input-scheduler.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { largeLengthOf } from './large-json.ts';
 import { parseBody, roleProblem, sizeProblem } from './read-body.ts';

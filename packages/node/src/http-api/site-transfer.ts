@@ -1,4 +1,4 @@
-import { type Answer, refusal } from '../callers/answers.ts';
+import { type Answer, refusal } from '@kimberlite/node-base';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { InputScheduler, Steps } from '../network/client/input-scheduler.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';

@@ -1,4 +1,4 @@
-import { truncateUtf8 } from '../platform/truncate-utf8.ts';
+import { truncateUtf8 } from '@kimberlite/node-base';
 import {
   type CertificateRecord,
   compareVersions,

@@ -3,10 +3,9 @@ import type { Result } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
 import { type Disk, type LogError, type LogReader, openLogReader } from '@kimberlite/log';
 import { createCustomStateMachine, WrongMachineError } from '@kimberlite/machine/runtime';
+import { nodeCrc32, nodeHasher, StartError } from '@kimberlite/node-base';
 import { marksInLog, replayLog } from '@kimberlite/replay';
 import { decodeDurableState, ReplayMismatch } from '@kimberlite/vsr';
-import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
-import { StartError } from '../platform/start-error.ts';
 import type { LoadedMachine } from './load-machine.ts';
 import { type CodeVersions, type RecordedMark, stateMarksFile } from './state-mark-file.ts';
 

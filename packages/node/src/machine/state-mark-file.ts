@@ -12,9 +12,8 @@ import {
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Checksum, Op } from '@kimberlite/base';
+import { nodeCrc32, StartError } from '@kimberlite/node-base';
 import type { StateMark } from '@kimberlite/vsr';
-import { nodeCrc32 } from '../platform/checksums.ts';
-import { StartError } from '../platform/start-error.ts';
 import { syncDirectory } from '../storage/machine-marker.ts';
 
 // The file of marks. A mark records the state's hash after one op, so that a later replay can be checked. Each takes a

@@ -1,6 +1,6 @@
 import type { Metrics, RequestKind } from '@kimberlite/host';
+import { bucketBoundsUs, Durations } from '@kimberlite/node-base';
 import { Counter, Gauge, type Metric, type MetricValueWithName, Registry } from 'prom-client';
-import { bucketBoundsUs, Durations } from '../platform/durations.ts';
 import { explain } from './metric-help.ts';
 import { collectProcessMetrics } from './process-metrics.ts';
 

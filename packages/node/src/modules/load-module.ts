@@ -1,9 +1,8 @@
 import { resolve } from 'node:path';
 import type { Logger } from '@kimberlite/host';
+import { nodeHasher, StartError } from '@kimberlite/node-base';
 import { Owner, runAs } from '../containment/application-code.ts';
 import type { Lifetime } from '../containment/lifetime.ts';
-import { nodeHasher } from '../platform/checksums.ts';
-import { StartError } from '../platform/start-error.ts';
 import { watchClearedTimers } from './cleared-timers.ts';
 import { restoreGlobalsOnRefusal } from './module-globals.ts';
 import { isFile } from './resolve-import.ts';

@@ -1,4 +1,4 @@
-import { truncateUtf8 } from '../platform/truncate-utf8.ts';
+import { truncateUtf8 } from '@kimberlite/node-base';
 
 /** Why one replica refuses another. Each has its own close code, so that both sides can log it. */
 export type PeerRefusalCode =

@@ -1,7 +1,7 @@
 import { formatView, encodeUtf8, replicasMax } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
+import { nodeHasher } from '@kimberlite/node-base';
 import { z } from 'zod';
-import { nodeHasher } from '../platform/checksums.ts';
 import { SavedFile } from '../platform/saved-file.ts';
 
 /** A peer's last reported incarnation, and the highest view that it was in. */

@@ -1,10 +1,8 @@
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import type { Heap } from '@kimberlite/host';
+import { collectAtOnce, memoryLimitBytes, oldSpaceLimitBytes } from '@kimberlite/node-base';
 import { EarlyCollector, startCollection } from './early-collector.ts';
-import { oldSpaceLimitBytes } from './heap-limit.ts';
-import { memoryLimitBytes } from './memory-limit.ts';
 
 /**
  * How long an incremental collection may take before a blocking one replaces it: a base, and more for each MiB in use.
@@ -17,20 +15,6 @@ function isMajor(entry: PerformanceEntry): boolean {
   if (typeof detail !== 'object' || detail === null) return false;
   return 'kind' in detail && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
-
-let collector: NodeJS.GCFunction | undefined;
-
-function exposedCollector(): NodeJS.GCFunction {
-  if (collector === undefined) setFlagsFromString('--expose-gc');
-  collector ??= runInNewContext('gc') as NodeJS.GCFunction;
-  return collector;
-}
-
-/** Blocks for a whole major collection. */
-export const collectAtOnce = (): void => exposedCollector()();
-
-/** Blocks for a collection of the young generation. */
-export const collectYoung = (): void => exposedCollector()({ type: 'minor' });
 
 /** The V8 heap of this process. */
 export class ProcessHeap implements Heap {

@@ -1,6 +1,6 @@
 import { releaseRowBytesMax } from '@kimberlite/kernel';
+import { nodeHasher } from '@kimberlite/node-base';
 import { z } from 'zod';
-import { nodeHasher } from '../platform/checksums.ts';
 
 // The rows of `$releases`, which are a stored format. Apart from `head`, each is a chunk that is named by its hash. A
 // release's id names the chunk that lists the chunks of its manifest.

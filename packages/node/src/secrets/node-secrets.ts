@@ -1,9 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '@kimberlite/host';
+import { decodeTextFile, StartError } from '@kimberlite/node-base';
 import type { StatusWarning } from '@kimberlite/wire';
-import { StartError } from '../platform/start-error.ts';
-import { decodeTextFile } from '../platform/text-file.ts';
 import { redactSecrets } from './redact.ts';
 import { isReadAtStart, parseSecrets, problemOfSecrets, type Secrets, secretsDigest } from './secrets-file.ts';
 

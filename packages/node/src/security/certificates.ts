@@ -2,6 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { clusterUri, err, ok } from '@kimberlite/base';
+import { hasName } from '@kimberlite/node-base';
 import type { NodeConfig } from '../config/config.ts';
 import { advertisedUrls } from '../network/node-addresses.ts';
 import type { LoadedCertificate, LoadedTls } from './loaded-credentials.ts';
@@ -38,10 +39,6 @@ interface PemFile {
 type Chain = readonly [leaf: X509Certificate, ...issuers: X509Certificate[]];
 
 export const peerNameOf = ({ tlsPeerName, clusterId }: NodeConfig): string => tlsPeerName ?? clusterUri(clusterId);
-
-/** Matches exactly, without wildcards. Node escapes a comma inside a name, so splitting is safe. */
-export const hasName = (alternativeNames: string | undefined, name: string): boolean =>
-  (alternativeNames ?? '').split(', ').some((entry) => entry === `URI:${name}` || entry === `DNS:${name}`);
 
 /** The extended key usages for TLS servers and TLS clients. A node is both to its peers. */
 const peerUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];

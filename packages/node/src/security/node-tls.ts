@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, createServer, type SecureContextOptions, TLSSocket } from 'node:tls';
 import { FairQueue } from '@kimberlite/base/internal';
 import type { Logger } from '@kimberlite/host';
+import { hasName } from '@kimberlite/node-base';
 import type { TlsMode } from '../config/security-config.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import type { PortKey } from '../config/address.ts';
@@ -12,7 +13,7 @@ import { inheritAddress, remoteAddressOf } from '../network/client/proxy-protoco
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { openingBytesMin, openingTimeoutMs } from '../network/socket-limits.ts';
 import { refuseUpgrade } from '../network/websocket-upgrade.ts';
-import { type Certificates, hasName } from './certificates.ts';
+import type { Certificates } from './certificates.ts';
 
 export interface NodeTlsOptions {
   readonly mode: TlsMode;

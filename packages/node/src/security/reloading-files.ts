@@ -1,9 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { decodeTextFile } from '../platform/text-file.ts';
 import { err, type Result } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
-import { StartError } from '../platform/start-error.ts';
+import { decodeTextFile, StartError } from '@kimberlite/node-base';
 
 /** Describes a value that is parsed from several files together, such as a certificate and its key. */
 export interface FileSource<T> {

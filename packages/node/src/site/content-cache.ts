@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
 import compressible from 'compressible';
-import { Slots } from '../platform/slots.ts';
+import { Slots } from '@kimberlite/node-base';
 import { readPart, type SiteFile } from './site-file.ts';
 
 /** Memory for compressed copies. Beyond it, further files are sent as they are. */

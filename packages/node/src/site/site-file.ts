@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs';
 import { open, realpath, stat } from 'node:fs/promises';
 import { extname, join, sep } from 'node:path';
 import { contentType } from 'mime-types';
-import { Slots } from '../platform/slots.ts';
+import { Slots } from '@kimberlite/node-base';
 
 /** File operations that run at once. They share Node's threads and the reserve of descriptors with the log. */
 const operations = new Slots(3);

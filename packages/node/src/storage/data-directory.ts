@@ -1,11 +1,11 @@
 import { mkdir, open } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { Disk } from '@kimberlite/log';
+import { StartError } from '@kimberlite/node-base';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import { DiskMeter } from './disk-meter.ts';
 import { createFileDisk, type FileDisk } from './file-disk.ts';
 import type { HeldFiles } from './open-files.ts';
-import { StartError } from '../platform/start-error.ts';
 import { type StorageListener, StorageWatch } from './storage-watch.ts';
 
 /** A data directory that this process has locked. */

@@ -1,8 +1,8 @@
 import { encodeUtf8, replicasMax } from '@kimberlite/base';
 import type { Logger, LogHistoryStore } from '@kimberlite/host';
+import { nodeHasher } from '@kimberlite/node-base';
 import { type LogHistory, viewSpansMax } from '@kimberlite/vsr';
 import { z } from 'zod';
-import { nodeHasher } from '../platform/checksums.ts';
 import { SavedFile } from '../platform/saved-file.ts';
 
 const natural = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);

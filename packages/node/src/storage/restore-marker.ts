@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseFileName } from '@kimberlite/log';
+import { StartError } from '@kimberlite/node-base';
 import { syncDirectory } from './machine-marker.ts';
-import { StartError } from '../platform/start-error.ts';
 
 // A data directory has this file from before a restore's first write until after its last. No node starts on such a
 // directory, so it holds nothing of value, and the next restore may clear it.

@@ -1,3 +1,4 @@
+import { truncateUtf8 } from '@kimberlite/node-base';
 import {
   type ClusterWarning,
   clusterWarnings,
@@ -5,7 +6,6 @@ import {
   type StatusRow,
   type SurveyedReplica,
 } from '@kimberlite/wire';
-import { truncateUtf8 } from '../platform/truncate-utf8.ts';
 import type { Notice } from './ledger.ts';
 
 /** Messages are cut to this size, because chat services refuse long ones. */

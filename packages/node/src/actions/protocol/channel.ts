@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { deserialize, serialize } from 'node:v8';
-import { WriteBuffer } from '../../platform/write-buffer.ts';
+import { WriteBuffer } from '@kimberlite/node-base';
 import { fromTuple, type Message, type Payload, toTuple, type Tuple } from './tuples.ts';
 
 // The size of a frame's prefix, which holds two 32-bit lengths. The message follows as JSON, and then its `payload` as

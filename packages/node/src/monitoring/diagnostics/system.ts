@@ -1,5 +1,5 @@
 import * as os from 'node:os';
-import { memoryLimitBytes } from '../../platform/memory-limit.ts';
+import { memoryLimitBytes } from '@kimberlite/node-base';
 import { version } from '../../platform/version.ts';
 
 /**

@@ -1,6 +1,6 @@
+import { bucketBoundsUs } from '@kimberlite/node-base';
 import type { LoadSample, Percentiles, StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
-import { bucketBoundsUs } from '../../platform/durations.ts';
 
 /** Samples kept: five minutes of one a second, which the dashboard's charts span. */
 const samplesMax = 300;

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { heapFlags, oldSpaceLimitBytes } from '../src/platform/heap-limit.ts';
-import { defaultCacheBytes, memoryLimitBytes } from '../src/platform/memory-limit.ts';
+import { heapFlags, oldSpaceLimitBytes } from '../src/heap-limit.ts';
+import { defaultCacheBytes, memoryLimitBytes } from '../src/memory-limit.ts';
 
 const limitWith = (flags: readonly string[]): number => {
   const script = 'require("v8").getHeapStatistics().heap_size_limit';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { compileLiteral } from '../src/platform/compile-literal.ts';
+import { compileLiteral } from '../src/compile-literal.ts';
 
 test('a literal has its names as they are, in order', () => {
   const names = ['b', 'a-1.c', 'constructor', '$version', '"}; throw 1; //', '\u2028\\'];

@@ -1,6 +1,5 @@
 import type { CallFailure, ErrorCode } from '@kimberlite/client';
 import { toJson } from '@kimberlite/wire';
-import type { HttpResponse } from '../network/client/simple-response.ts';
 
 // The statuses and JSON documents of the HTTP API. The documents are those of the CLI's `--json`.
 
@@ -92,15 +91,6 @@ export function reportOf({
   if (code === 'Closed')
     return { code: 'Unavailable', message: stoppingMessage, outcome, retryable: outcome !== 'unknown' };
   return { ...details, code, message, outcome, retryable };
-}
-
-export const endpointsHeader = 'kimberlite-endpoints';
-
-/** Adds the endpoints in a `TenantMoved` to a response, as the URLs that an HTTP caller would use. */
-export function nameEndpoints(response: HttpResponse, moved: ErrorReport | undefined): void {
-  const endpoints = moved?.['endpoints'] as readonly string[] | undefined;
-  if (endpoints !== undefined)
-    response.setHeader(endpointsHeader, endpoints.map((url) => url.replace(/^ws/, 'http')).join(', '));
 }
 
 export const stoppingMessage = 'this node is stopping; use another one';
