@@ -67,6 +67,97 @@ importers:
         specifier: ^2.1.3
         version: 2.1.3
 
+  packages/app-runtime:
+    dependencies:
+      '@kimberlite/adapter':
+        specifier: workspace:*
+        version: link:../adapter
+      '@kimberlite/auth':
+        specifier: workspace:*
+        version: link:../auth
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kimberlite/functions':
+        specifier: workspace:*
+        version: link:../functions
+      '@kimberlite/host':
+        specifier: workspace:*
+        version: link:../host
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../machine
+      '@kimberlite/node-base':
+        specifier: workspace:*
+        version: link:../node-base
+      '@kimberlite/vsr':
+        specifier: workspace:*
+        version: link:../vsr
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
+      acorn:
+        specifier: ^8.19.2
+        version: 8.19.2
+      cjs-module-lexer:
+        specifier: ^1.4.3
+        version: 1.4.3
+      compressible:
+        specifier: ^2.0.18
+        version: 2.0.18
+      es-module-lexer:
+        specifier: ^2.3.2
+        version: 2.3.2
+      eslint-scope:
+        specifier: ^9.1.3
+        version: 9.1.3
+      fresh:
+        specifier: ^2.0.0
+        version: 2.0.0
+      get-tsconfig:
+        specifier: ^4.14.8
+        version: 4.14.8
+      import-meta-resolve:
+        specifier: ^4.2.0
+        version: 4.2.0
+      mime-types:
+        specifier: ^3.0.2
+        version: 3.0.2
+      negotiator:
+        specifier: ^1.1.0
+        version: 1.1.0
+      range-parser:
+        specifier: ^1.3.0
+        version: 1.3.0
+      sucrase:
+        specifier: ^3.35.1
+        version: 3.35.1
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
+    devDependencies:
+      '@types/compressible':
+        specifier: ^2.0.3
+        version: 2.0.3
+      '@types/fresh':
+        specifier: ^0.5.3
+        version: 0.5.3
+      '@types/mime-types':
+        specifier: ^3.0.1
+        version: 3.0.1
+      '@types/negotiator':
+        specifier: ^0.6.5
+        version: 0.6.5
+      '@types/range-parser':
+        specifier: ^1.2.7
+        version: 1.2.7
+
   packages/auth:
     dependencies:
       '@kimberlite/base':
@@ -448,6 +539,9 @@ importers:
       '@kimberlite/adapter':
         specifier: workspace:*
         version: link:../adapter
+      '@kimberlite/app-runtime':
+        specifier: workspace:*
+        version: link:../app-runtime
       '@kimberlite/auth':
         specifier: workspace:*
         version: link:../auth
@@ -487,48 +581,12 @@ importers:
       acme-client:
         specifier: ^5.4.0
         version: 5.4.0
-      acorn:
-        specifier: ^8.19.2
-        version: 8.19.2
-      cjs-module-lexer:
-        specifier: ^1.4.3
-        version: 1.4.3
-      compressible:
-        specifier: ^2.0.18
-        version: 2.0.18
-      es-module-lexer:
-        specifier: ^2.3.2
-        version: 2.3.2
-      eslint-scope:
-        specifier: ^9.1.3
-        version: 9.1.3
-      fresh:
-        specifier: ^2.0.0
-        version: 2.0.0
-      get-tsconfig:
-        specifier: ^4.14.8
-        version: 4.14.8
-      import-meta-resolve:
-        specifier: ^4.2.0
-        version: 4.2.0
-      mime-types:
-        specifier: ^3.0.2
-        version: 3.0.2
-      negotiator:
-        specifier: ^1.1.0
-        version: 1.1.0
       pino:
         specifier: ^10.4.0
         version: 10.4.0
       prom-client:
         specifier: ^15.1.3
         version: 15.1.3
-      range-parser:
-        specifier: ^1.3.0
-        version: 1.3.0
-      sucrase:
-        specifier: ^3.35.1
-        version: 3.35.1
       ws:
         specifier: ^8.23.0
         version: 8.23.0
@@ -538,22 +596,6 @@ importers:
       zod:
         specifier: ^4.6.7
         version: 4.6.7
-    devDependencies:
-      '@types/compressible':
-        specifier: ^2.0.3
-        version: 2.0.3
-      '@types/fresh':
-        specifier: ^0.5.3
-        version: 0.5.3
-      '@types/mime-types':
-        specifier: ^3.0.1
-        version: 3.0.1
-      '@types/negotiator':
-        specifier: ^0.6.5
-        version: 0.6.5
-      '@types/range-parser':
-        specifier: ^1.2.7
-        version: 1.2.7
 
   packages/node-base:
     dependencies:

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** The packages in import order, and what each may import (ARCHITECTURE.md). */
+/** The packages in import order, and what each may import. */
 const packages: Record<string, { path: string; may: readonly string[]; pure: boolean }> = {
   base: { path: 'packages/base', may: [], pure: true },
   language: { path: 'packages/language', may: ['base'], pure: true },
@@ -31,6 +31,11 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
     pure: false,
   },
   'node-base': { path: 'packages/node-base', may: ['base', 'kernel', 'wire', 'host', 'client'], pure: false },
+  'app-runtime': {
+    path: 'packages/app-runtime',
+    may: ['base', 'kernel', 'vsr', 'wire', 'adapter', 'host', 'machine', 'auth', 'client', 'functions', 'node-base'],
+    pure: false,
+  },
   node: {
     path: 'packages/node',
     may: [
@@ -47,6 +52,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
       'client',
       'functions',
       'node-base',
+      'app-runtime',
     ],
     pure: false,
   },

@@ -9,6 +9,7 @@ import { packageDirectory, type SourceFile, sourceFilesOf } from '../support/sou
  */
 const counts: Record<string, number> = {
   adapter: 2,
+  'app-runtime': 0,
   auth: 0,
   backup: 0,
   base: 0,

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { afterEach, expect, test, vi } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
 import { generateSigningKey } from '../../auth/src/index.ts';
-import { TokenSigner } from '../../node/src/actions/token-signer.ts';
+import { TokenSigner } from '../../app-runtime/src/actions/token-signer.ts';
 import { accepting } from '../src/signatures.ts';
 import { ada, startAccounts } from './accounts.ts';
 

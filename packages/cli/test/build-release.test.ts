@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { loadModule } from '@kimberlite/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { moduleOf, ReleaseFiles } from '../../node/src/releases/release-files.ts';
+import { moduleOf, ReleaseFiles } from '../../app-runtime/src/releases/release-files.ts';
 import { buildRelease } from '../src/deploy/build-release.ts';
 
 function directoryWith(files: Record<string, string>): string {

@@ -12,9 +12,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { releaseBytesMax } from '@kimberlite/node';
 import { expect, onTestFinished, test } from 'vitest';
-import { Lifetime } from '../../node/src/containment/lifetime.ts';
-import { loadModule } from '../../node/src/modules/load-module.ts';
-import { moduleOf, ReleaseFiles } from '../../node/src/releases/release-files.ts';
+import { Lifetime } from '../../app-runtime/src/containment/lifetime.ts';
+import { loadModule } from '../../app-runtime/src/modules/load-module.ts';
+import { moduleOf, ReleaseFiles } from '../../app-runtime/src/releases/release-files.ts';
 import { buildRelease } from '../src/deploy/build-release.ts';
 
 /** A text that starts with `->` makes a link. */

@@ -10,7 +10,8 @@ import {
   SegmentUnavailable,
 } from '@kimberlite/base';
 import { type Disk, formatLog, type FormatOptions, type Geometry, type LogError, openLog } from '@kimberlite/log';
-import { nodeCrc32, nodeHasher, StartError } from '@kimberlite/node-base';
+import { nodeCrc32, nodeHasher } from '@kimberlite/node-base/checksums';
+import { StartError } from '@kimberlite/node-base/start-error';
 import {
   type DurableState,
   encodeDurableState,

@@ -1,6 +1,6 @@
 export { actionTimeoutMs, requestAction } from './admin/action-socket.ts';
 export { readLogs } from './admin/logs-socket.ts';
-export type { OutputCursor, OutputEntry } from './logging/handler-output.ts';
+export type { OutputCursor, OutputEntry } from '@kimberlite/wire';
 export { describeInstallation } from './monitoring/diagnostics/installation.ts';
 export { describeSystem } from './monitoring/diagnostics/system.ts';
 export { actionHeader } from './admin/admin-actions.ts';
@@ -32,25 +32,11 @@ export { createClock } from './platform/clock.ts';
 export { HeldFiles } from './storage/open-files.ts';
 export { ListenError } from './network/listen.ts';
 export { type RunOptions, runNode } from './run-node.ts';
-export { NodeSecrets } from './secrets/node-secrets.ts';
-export { redactSecrets } from './secrets/redact.ts';
-export {
-  formatSecrets,
-  isReadAtStart,
-  isVariableName,
-  parseSecrets,
-  problemOfSecrets,
-  secretBytesMax,
-  type Secrets,
-  secretsDigest,
-  type SecretValues,
-} from './secrets/secrets-file.ts';
 export { startCollection } from './platform/early-collector.ts';
 export { replacePrivateFile } from './platform/replace-file.ts';
 export { type RunningNode, type StartOptions, startNode } from './start-node.ts';
 export { type ModuleOutline, moduleOutlinePath } from './assembly/module-outline.ts';
 export { isCrons, nextCronTime, scheduleCrons } from '@kimberlite/functions/runtime';
-export type { Reloaded } from './functions/node-functions.ts';
 export { version } from './platform/version.ts';
 export { clusterUri } from '@kimberlite/base';
 export type {
@@ -62,32 +48,64 @@ export type {
 export { checkSecurityFiles } from './security/node-security.ts';
 export { andPublicAuthorities } from './security/public-authorities.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';
-export { watchEmbeddedHandlers } from './containment/application-sandbox.ts';
-export { catchApplicationErrors, containApplication } from './containment/contain-application.ts';
-export { applicationPlaces } from './containment/places.ts';
-export { aliasCandidates, candidatesOf, isFile, isPath, resolveImport } from './modules/resolve-import.ts';
-export { outlives } from './releases/outliving-files.ts';
-export * from './releases/release-format.ts';
-export { decodeSchemaExports } from './releases/schema-exports.ts';
-export { bundleName, type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';
-export {
-  type LoadedFunctions,
-  loadFunctions,
-  loadStoppableFunctions,
-  type StoppableFunctions,
-} from './functions/load-functions.ts';
 export { requireMachine, writeMachineMarker } from './storage/machine-marker.ts';
 export { describeMismatch } from './machine/replay-check.ts';
 export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';
 export { foundingSizeOf } from './peers/wiped-peer-check.ts';
 export { webhookTestPath } from './webhook/node-webhook.ts';
 export { readWebhookUrl } from './webhook/receiver.ts';
+export { collectYoung } from '@kimberlite/node-base/collect';
+export { decodeTextFile } from '@kimberlite/node-base/text-file';
+export { heapFlags } from '@kimberlite/node-base/heap-limit';
+export { nodeCrc32, nodeDecodeText, nodeHasher } from '@kimberlite/node-base/checksums';
+export { StartError } from '@kimberlite/node-base/start-error';
 export {
-  collectYoung,
-  decodeTextFile,
-  heapFlags,
-  nodeCrc32,
-  nodeDecodeText,
-  nodeHasher,
-  StartError,
-} from '@kimberlite/node-base';
+  aliasCandidates,
+  applicationPlaces,
+  bundleName,
+  candidatesOf,
+  catchApplicationErrors,
+  containApplication,
+  decodeHead,
+  decodeSchemaExports,
+  encodeJson,
+  formatSecrets,
+  type Head,
+  isFile,
+  isPath,
+  isReadAtStart,
+  isSafePath,
+  isVariableName,
+  type LoadedFunctions,
+  type LoadedModule,
+  loadFunctions,
+  loadModule,
+  loadStoppableFunctions,
+  type Manifest,
+  ModuleError,
+  NodeSecrets,
+  outlives,
+  type PackedRelease,
+  packRelease,
+  parseSecrets,
+  problemOfSecrets,
+  type ReadChunk,
+  readManifest,
+  redactSecrets,
+  type ReleaseAnswer,
+  releaseBytesMax,
+  type ReleaseChange,
+  releaseFilesMax,
+  releasesKept,
+  type Reloaded,
+  resolveImport,
+  secretBytesMax,
+  type Secrets,
+  secretsDigest,
+  type SecretValues,
+  shortId,
+  type StoppableFunctions,
+  watchEmbeddedHandlers,
+  type Withdrawal,
+  withdrawals,
+} from '@kimberlite/app-runtime';

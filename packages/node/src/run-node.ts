@@ -1,12 +1,12 @@
 import { inspect } from 'node:util';
+import { containApplication, watchdog } from '@kimberlite/app-runtime';
 import type { Logger } from '@kimberlite/host';
-import { decodeNatively, StartError } from '@kimberlite/node-base';
+import { decodeNatively } from '@kimberlite/node-base/checksums';
+import { StartError } from '@kimberlite/node-base/start-error';
 import { explainProblems, type ConfigProblem } from './config/config-problem.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RereadConfig } from './config/live-settings.ts';
 import type { Pages } from './admin/admin-http.ts';
-import { containApplication } from './containment/contain-application.ts';
-import { watchdog } from './containment/watchdog.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
 import { tuneV8 } from './platform/v8-options.ts';
 import { ListenError } from './network/listen.ts';

@@ -1,11 +1,9 @@
+import { functionSourceOf, logModuleWarnings, NodeSecrets } from '@kimberlite/app-runtime';
 import { abandon, listen, run } from './assembly/lifecycle.ts';
 import { NodeAssembly } from './assembly/node-assembly.ts';
 import { formatInMemory } from './format-node.ts';
-import { functionSourceOf } from './functions/node-functions.ts';
 import { loadMachine } from './machine/load-machine.ts';
-import { logModuleWarnings } from './modules/load-module.ts';
 import type { RunningNode, StartOptions } from './assembly/running-node.ts';
-import { NodeSecrets } from './secrets/node-secrets.ts';
 import { loadSecurityFiles } from './security/node-security.ts';
 import { openDataDirectory } from './storage/data-directory.ts';
 import { refuseUnfinishedRestore } from './storage/restore-marker.ts';

@@ -3,8 +3,8 @@ import { Duplex } from 'node:stream';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
-import { Owner } from '../src/containment/application-code.ts';
-import { Refusals } from '../src/containment/refusals.ts';
+import { Owner } from '../../app-runtime/src/containment/application-code.ts';
+import { Refusals } from '../../app-runtime/src/containment/refusals.ts';
 import { CrashNotices } from '../src/peers/crash-notices.ts';
 
 const running = 'hash "größe"';

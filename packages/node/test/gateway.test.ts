@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Hosts } from '../../host/test/hosts.ts';
 import { hasher } from '../../log/test/harness.ts';
-import { RunCalls } from '../src/actions/run-calls.ts';
+import { RunCalls } from '../../app-runtime/src/actions/run-calls.ts';
 import { readLinkMessage } from '../src/gateway/call-links.ts';
 
 const table = { tenantId: 1, table: 't' };

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Fleet } from '../src/fleet/fleet.ts';
 import { Gateway } from '../src/gateway/gateway.ts';
 import { SdkClients } from '../src/gateway/sdk-clients.ts';
-import { Site } from '../src/site/site.ts';
+import { Site } from '../../app-runtime/src/site/site.ts';
 import { HttpApi, type HttpApiOptions } from '../src/http-api/http-api.ts';
 import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../src/callers/http-limits.ts';
 import { InputScheduler } from '../src/network/client/input-scheduler.ts';

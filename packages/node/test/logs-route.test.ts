@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { logsRoute } from '../src/admin/logs-route.ts';
-import { HandlerOutput } from '../src/logging/handler-output.ts';
+import { HandlerOutput } from '../../app-runtime/src/output/handler-output.ts';
 
 const local = { client: { host: '127.0.0.1' } };
 

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { serveLogs } from '../src/admin/logs-socket.ts';
-import { HandlerOutput } from '../src/logging/handler-output.ts';
+import { HandlerOutput } from '../../app-runtime/src/output/handler-output.ts';
 
 test.each([
   [129, 'answered'],

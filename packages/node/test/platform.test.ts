@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
 import { createLogger, openLogStream } from '../src/logging/logger.ts';
 import { decodeNatively, nodeCrc32, nodeDecodeText, nodeHasher } from '../../node-base/src/checksums.ts';
-import { threadCpuMs } from '../src/containment/thread-time.ts';
+import { threadCpuMs } from '../../app-runtime/src/containment/thread-time.ts';
 import { backgroundSlackMs, NodeTimers } from '../src/platform/timers.ts';
 import { truncateUtf8 } from '../../node-base/src/truncate-utf8.ts';
 import { eventually } from './eventually.ts';

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RouteExchange } from '../src/actions/child/route-exchange.ts';
-import { Channel } from '../src/actions/protocol/channel.ts';
+import { RouteExchange } from '../../app-runtime/src/actions/child/route-exchange.ts';
+import { Channel } from '../../app-runtime/src/actions/protocol/channel.ts';
 import { readBody } from '../src/http-api/read-body.ts';
 
 it('messages share a write, and arrive however it is split', () => {

@@ -45,7 +45,7 @@ const requireBuiltin = `const require = (id) => {
 };`;
 
 /** The packages in which a busy node spends its time. */
-const hotModule = /^packages\/(adapter|base|functions|host|kernel|language|log|node|node-base|vsr|wire)\//;
+const hotModule = /^packages\/(adapter|app-runtime|base|functions|host|kernel|language|log|node|node-base|vsr|wire)\//;
 
 /**
  * Bundles all code that runs under Node.js into a few files, because loading hundreds of modules would dominate the
@@ -59,7 +59,7 @@ export async function bundle(repository: string): Promise<void> {
     entryPoints: {
       index: 'packages/cli/dist/index.js',
       'sim-worker': 'sim/dist/front-end/worker.js',
-      'action-process': 'packages/node/dist/actions/child/main.js',
+      'action-process': 'packages/app-runtime/dist/actions/child/main.js',
       'acme-worker': 'packages/node/dist/https/acme-worker.js',
       'workload-process': 'packages/drill/dist/application/child/main.js',
       ...entryPoints,
@@ -85,7 +85,7 @@ export async function bundle(repository: string): Promise<void> {
   // preloads needs the channel before any ES module has loaded.
   await build({
     absWorkingDir: repository,
-    entryPoints: ['packages/node/dist/actions/protocol/channel.js'],
+    entryPoints: ['packages/app-runtime/dist/actions/protocol/channel.js'],
     outfile: join(outdir, 'action-channel.cjs'),
     bundle: true,
     platform: 'node',

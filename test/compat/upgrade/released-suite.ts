@@ -54,6 +54,9 @@ const movedHelpers = [
   ['packages/cli/test/bootstrap.test.ts', '../bin/run-tests.js', '../../../test/dist/checks/totals.js'],
 ] as const;
 
+/** Folders that have moved from the node to the applications' runtime. The copy gets their present paths too. */
+const movedFolders = /\bnode(?=\/(src|dist)\/(actions|containment|functions|modules|releases|secrets|site)\/)/g;
+
 /** Numbers that stand for the newest protocol version. The copy gets that of this build. */
 const newestVersions = [
   [
@@ -94,9 +97,8 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
     if (name === '.pnpm') symlinkSync(join(repository, path), join(root, path));
     else if (!name.startsWith('.vite')) copy(path);
   }
-  const replaced = new Set(
-    git('ls-tree', '-r', '--name-only', commit).flatMap((path) => testCode.exec(path)?.[0] ?? []),
-  );
+  const testFiles = git('ls-tree', '-r', '--name-only', commit).filter((path) => testCode.test(path));
+  const replaced = new Set(testFiles.flatMap((path) => testCode.exec(path)?.[0] ?? []));
   for (const path of replaced) rmSync(join(root, path), { recursive: true, force: true });
   const archive = join(root, 'tests.tar');
   git('archive', '--output', archive, commit, ...replaced);
@@ -104,6 +106,10 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
   for (const [file, released, present] of [...fixedDates, ...movedHelpers, ...newestVersions]) {
     const path = join(root, file);
     if (existsSync(path)) writeFileSync(path, readFileSync(path, 'utf8').replace(released, present));
+  }
+  for (const file of testFiles.filter((path) => /\.(ts|mjs)$/.test(path))) {
+    const path = join(root, file);
+    writeFileSync(path, readFileSync(path, 'utf8').replace(movedFolders, 'app-runtime'));
   }
 }
 

@@ -1,8 +1,8 @@
 // A process that contains application code as a node does. Its parent sends it code to run as a function, or as the node itself.
 import { createRequire } from 'node:module';
-import { enter, Owner } from '../../../packages/node/dist/containment/application-code.js';
-import { handlerSandbox } from '../../../packages/node/dist/containment/application-sandbox.js';
-import { containApplication } from '../../../packages/node/dist/containment/contain-application.js';
+import { enter, Owner } from '../../../packages/app-runtime/dist/containment/application-code.js';
+import { handlerSandbox } from '../../../packages/app-runtime/dist/containment/application-sandbox.js';
+import { containApplication } from '../../../packages/app-runtime/dist/containment/contain-application.js';
 
 const end = (error) => {
   console.error(`fatal: ${error?.message}`);

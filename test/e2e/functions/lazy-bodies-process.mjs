@@ -2,10 +2,10 @@
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { inspect } from 'node:util';
-import { installLazyBodies } from '../../../packages/node/dist/actions/child/lazy-bodies.js';
-import { RequestSource } from '../../../packages/node/dist/actions/child/lazy-request.js';
-import { unreadTextOf } from '../../../packages/node/dist/actions/child/lazy-response.js';
-import { unreadResponseOf } from '../../../packages/node/dist/actions/child/text-response.js';
+import { installLazyBodies } from '../../../packages/app-runtime/dist/actions/child/lazy-bodies.js';
+import { RequestSource } from '../../../packages/app-runtime/dist/actions/child/lazy-request.js';
+import { unreadTextOf } from '../../../packages/app-runtime/dist/actions/child/lazy-response.js';
+import { unreadResponseOf } from '../../../packages/app-runtime/dist/actions/child/text-response.js';
 
 const isLazy = process.argv[2] === 'lazy';
 if (isLazy) installLazyBodies();
@@ -126,7 +126,7 @@ async function sent(method, response) {
 }
 
 // A static import would load `node:http` as a module, and with it undici.
-const { RouteExchange } = await import('../../../packages/node/dist/actions/child/route-exchange.js');
+const { RouteExchange } = await import('../../../packages/app-runtime/dist/actions/child/route-exchange.js');
 for (const method of ['GET', 'HEAD']) {
   for (const make of responses.makers) {
     const sending = Promise.resolve().then(() => sent(method, make()));

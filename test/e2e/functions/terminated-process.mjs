@@ -13,10 +13,13 @@ import { clearTimeout as importedClear, setTimeout as importedTimeout } from 'no
 import { format, inspect } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { randomU32, seedRandom } from '../../../packages/base/dist/index.js';
-import { enter, Owner, runAs } from '../../../packages/node/dist/containment/application-code.js';
-import { handlerSandbox, watchEmbeddedHandlers } from '../../../packages/node/dist/containment/application-sandbox.js';
-import { activity, words } from '../../../packages/node/dist/containment/activity.js';
-import { containApplication } from '../../../packages/node/dist/containment/contain-application.js';
+import { enter, Owner, runAs } from '../../../packages/app-runtime/dist/containment/application-code.js';
+import {
+  handlerSandbox,
+  watchEmbeddedHandlers,
+} from '../../../packages/app-runtime/dist/containment/application-sandbox.js';
+import { activity, words } from '../../../packages/app-runtime/dist/containment/activity.js';
+import { containApplication } from '../../../packages/app-runtime/dist/containment/contain-application.js';
 
 const [mode, seed, rounds, ...chosen] = process.argv.slice(2);
 const random = seedRandom(Number(seed));

@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
-import { activity, entryStates, words } from '../../../packages/node/dist/containment/activity.js';
-import { enter, Owner } from '../../../packages/node/dist/containment/application-code.js';
-import { handlerSandbox } from '../../../packages/node/dist/containment/application-sandbox.js';
-import { containApplication } from '../../../packages/node/dist/containment/contain-application.js';
-import { watchdog } from '../../../packages/node/dist/containment/watchdog.js';
+import { activity, entryStates, words } from '../../../packages/app-runtime/dist/containment/activity.js';
+import { enter, Owner } from '../../../packages/app-runtime/dist/containment/application-code.js';
+import { handlerSandbox } from '../../../packages/app-runtime/dist/containment/application-sandbox.js';
+import { containApplication } from '../../../packages/app-runtime/dist/containment/contain-application.js';
+import { watchdog } from '../../../packages/app-runtime/dist/containment/watchdog.js';
 
 const faults = [];
 const end = (error) => {

@@ -1,5 +1,5 @@
 // The members of Node's global objects that a custom state machine may use. Each that Node adds must either be listed
-// here, or be refused in packages/node/src/containment/impure-sources.ts. Before allowing a class or namespace, check its
+// here, or be refused in packages/app-runtime/src/containment/impure-sources.ts. Before allowing a class or namespace, check its
 // members too: `Event` and `Intl` hide clocks.
 
 const names = (...lists) => lists.join(' ').trim().split(/\s+/);

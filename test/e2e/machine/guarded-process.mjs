@@ -4,7 +4,7 @@ import nodeCrypto from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import os from 'node:os';
 import { features } from '../../../packages/base/dist/index.js';
-import { impureSources } from '../../../packages/node/dist/containment/impure-sources.js';
+import { impureSources } from '../../../packages/app-runtime/dist/containment/impure-sources.js';
 import { guard, installPurityGuard, temporaryGuard } from '../../../packages/node/dist/machine/purity-guard.js';
 import { allowed } from './allowed-globals.mjs';
 

@@ -5,8 +5,8 @@ import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
 import { action, defineFunctions, mutation, query, route, z } from '@kimberlite/functions';
 import { Host } from '@kimberlite/host';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ActionCallers } from '../../../packages/node/src/actions/action-callers.ts';
-import { tokenCheckMs } from '../../../packages/node/src/actions/protocol/limits.ts';
+import { ActionCallers } from '../../../packages/app-runtime/src/actions/action-callers.ts';
+import { tokenCheckMs } from '../../../packages/app-runtime/src/actions/protocol/limits.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 

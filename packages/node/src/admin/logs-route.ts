@@ -1,7 +1,7 @@
-import type { LogsBatch } from '@kimberlite/wire';
+import type { OutputReader } from '@kimberlite/app-runtime/ports';
+import type { LogsBatch, OutputCursor, OutputEntry } from '@kimberlite/wire';
 import type { NodeConfig } from '../config/config.ts';
 import { keepsDataFrom } from '../config/security-config.ts';
-import type { HandlerOutput, OutputCursor, OutputEntry } from '../logging/handler-output.ts';
 import type { AdminGuard } from './admin-access.ts';
 import { type AdminRoute, replyJson } from './admin-route.ts';
 
@@ -21,7 +21,7 @@ function filterOf(query: URLSearchParams): (entry: OutputEntry) => boolean {
  * audit log line per request.
  */
 export function logsRoute(
-  output: HandlerOutput,
+  output: OutputReader,
   guard: Pick<AdminGuard, 'isStillAdmitted'>,
   socketsMax: number,
   config: NodeConfig,

@@ -1,8 +1,8 @@
 import { on, once } from 'node:events';
-import { replicaUrl } from '@kimberlite/wire';
+import type { OutputBatch, OutputReader } from '@kimberlite/app-runtime/ports';
+import { type OutputCursor, replicaUrl } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import type { HandlerOutput, OutputBatch, OutputCursor } from '../logging/handler-output.ts';
 import { dialOptions, handshakeTimeoutMs } from '../network/socket-limits.ts';
 import { type ActionRequest, actionTimeoutMs } from './action-socket.ts';
 import type { AccessRefusal } from './admin-access.ts';
@@ -24,7 +24,7 @@ const unsentBytesMax = 1_048_576;
 const question = z.union([z.int().min(0), z.object({ run: z.string(), next: z.int().min(0) })]);
 
 export interface LogsOptions {
-  readonly output: HandlerOutput;
+  readonly output: OutputReader;
   readonly authorize: () => Promise<AccessRefusal | null>;
   readonly isStillAdmitted: () => boolean;
 }

@@ -1,5 +1,5 @@
 import { type Host, type Logger, type MembersChanged, type Replaced } from '@kimberlite/host';
-import { expire } from '@kimberlite/node-base';
+import { expire } from '@kimberlite/node-base/expire';
 import { encodeMembership, type MemberChange, type Membership, quorumsOfGroup } from '@kimberlite/vsr';
 import { parseAddress } from '../config/address.ts';
 import type { AdminActions, ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin-actions.ts';

@@ -1,8 +1,6 @@
 import { resolve } from 'node:path';
-import { ActionCallers } from '../actions/action-callers.ts';
-import { NodeActions } from '../actions/node-actions.ts';
-import { RunCalls } from '../actions/run-calls.ts';
-import { TokenSigner } from '../actions/token-signer.ts';
+import { ActionCallers, NodeActions, RunCalls, TokenSigner } from '@kimberlite/app-runtime';
+import { publicOrigins } from '../config/public-config.ts';
 import type { StartOptions } from './running-node.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
@@ -21,6 +19,7 @@ export function createAppActions(node: NodeAssembly, { issuedTokens, inMemory }:
   return new NodeActions({
     spoolDirectory,
     config,
+    origin: publicOrigins(config)[0],
     functions,
     calls,
     logger,

@@ -1,3 +1,4 @@
+import { ActionConnection } from '@kimberlite/app-runtime';
 import { isDeployRoute } from '../admin/action-socket.ts';
 import { runAction } from '../admin/admin-actions.ts';
 import { credentialsPath, loadedCredentials } from '../monitoring/diagnostics/routes.ts';
@@ -62,7 +63,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
   const { tls, authenticator } = node.security;
   return new ClientNetwork({
     fleet: node.fleet,
-    actionCallers: node.actionCallers,
+    serveActions: (socket) => new ActionConnection({ callers: node.actionCallers, ...socket }),
     access,
     tls,
     authenticator,

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type ClientId, replicaId } from '@kimberlite/base';
 import { Flights } from '@kimberlite/client/embedded';
-import { nodeHasher } from '@kimberlite/node-base';
+import { nodeHasher } from '@kimberlite/node-base/checksums';
 import { membersOf, trustedState } from '@kimberlite/vsr';
 import { CallTokenChecker } from '../client-port/call-token-checker.ts';
 import { CallLinks } from '../gateway/call-links.ts';

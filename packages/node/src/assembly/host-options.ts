@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock, HostOptions } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
-import { defaultCacheBytes, nodeCrc32, nodeHasher } from '@kimberlite/node-base';
+import { nodeCrc32, nodeHasher } from '@kimberlite/node-base/checksums';
+import { defaultCacheBytes } from '@kimberlite/node-base/memory-limit';
 import { membersOf } from '@kimberlite/vsr';
 import { timerWarnings } from '../monitoring/timer-warning.ts';
 import { ArchiveWarnings } from '../backup/archive-warnings.ts';

@@ -1,6 +1,5 @@
-import { expire } from '@kimberlite/node-base';
-import type { LateFault } from '../containment/contain-application.ts';
-import { describeThrown } from '../containment/places.ts';
+import { describeThrown, type LateFault } from '@kimberlite/app-runtime';
+import { expire } from '@kimberlite/node-base/expire';
 import { formatAddress } from '../config/address.ts';
 import type { RunningNode } from './running-node.ts';
 import { version } from '../platform/version.ts';

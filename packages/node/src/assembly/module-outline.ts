@@ -1,6 +1,6 @@
+import { encodeSchemaExports } from '@kimberlite/app-runtime';
 import { publicOrigins } from '../config/public-config.ts';
 import { authModeOf } from '../config/security-config.ts';
-import { encodeSchemaExports } from '../releases/schema-exports.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 /** The admin route that returns a `ModuleOutline`. It is served on the client port. */

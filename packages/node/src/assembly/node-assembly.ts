@@ -1,12 +1,20 @@
 import { randomBytes } from 'node:crypto';
+import {
+  type ActionCallers,
+  type FunctionSource,
+  type NodeActions,
+  NodeFunctions,
+  type NodeReleases,
+  type NodeSecrets,
+  Refusals,
+  Site,
+} from '@kimberlite/app-runtime';
 import { seedRandom } from '@kimberlite/base';
 import { Host, type Logger } from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
-import { nodeCrc32, nodeHasher } from '@kimberlite/node-base';
+import { nodeCrc32, nodeHasher } from '@kimberlite/node-base/checksums';
 import { trustedState } from '@kimberlite/vsr';
 import { createCodec, type MemberAddress } from '@kimberlite/wire';
-import type { ActionCallers } from '../actions/action-callers.ts';
-import type { NodeActions } from '../actions/node-actions.ts';
 import { type AdminGuard, adminGuard } from '../admin/admin-access.ts';
 import type { AdminActions } from '../admin/admin-actions.ts';
 import type { AdminHttp } from '../admin/admin-http.ts';
@@ -17,10 +25,8 @@ import type { NodeConfig } from '../config/config.ts';
 import { failureTiming } from '../config/failure-timing.ts';
 import { LiveSettings } from '../config/live-settings.ts';
 import { authModeOf } from '../config/security-config.ts';
-import { Refusals } from '../containment/refusals.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import { forwardedOf } from '../fleet/forwarded.ts';
-import { type FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
 import type { CallLinks } from '../gateway/call-links.ts';
 import type { Gateway } from '../gateway/gateway.ts';
 import type { HttpApi } from '../http-api/http-api.ts';
@@ -49,19 +55,16 @@ import { unauthenticatedMax } from '../network/socket-limits.ts';
 import { createClock } from '../platform/clock.ts';
 import { ProcessHeap } from '../platform/process-heap.ts';
 import { NodeTimers } from '../platform/timers.ts';
-import type { NodeReleases } from '../releases/node-releases.ts';
 import { createReleases } from './release-parts.ts';
 import type { StartOptions } from './running-node.ts';
 import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
-import { Site } from '../site/site.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import { LogHistoryFile } from '../storage/log-history-file.ts';
 import { ScrubPositionFile } from '../storage/scrub-position-file.ts';
 import { NodeUsage } from '../usage/node-usage.ts';
 import type { NodeWebhook } from '../webhook/node-webhook.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
-import type { NodeSecrets } from '../secrets/node-secrets.ts';
 import { createActionCallers, createAppActions } from './action-parts.ts';
 import { createActions, createAdminHttp } from './admin-port.ts';
 import { createClientNetwork, createHttpApi, createInputScheduler } from './client-port.ts';

@@ -1,7 +1,7 @@
+import { watchdog } from '@kimberlite/app-runtime';
 import type { RandomState } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
 import { formatAddress } from '../config/address.ts';
-import { watchdog } from '../containment/watchdog.ts';
 import { bulkArrivals } from '../peers/bulk-arrivals.ts';
 import { CrashNotices } from '../peers/crash-notices.ts';
 import { isCallLink, noticeSenderOf } from '../peers/peer-forwarding.ts';

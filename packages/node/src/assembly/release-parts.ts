@@ -1,8 +1,6 @@
 import { join } from 'node:path';
+import { type FunctionSource, NodeReleases, type ReleaseAnswer } from '@kimberlite/app-runtime';
 import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
-import type { FunctionSource } from '../functions/node-functions.ts';
-import { NodeReleases } from '../releases/node-releases.ts';
-import type { ReleaseAnswer } from '../releases/release-format.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 import type { HttpRequest } from '../network/client/simple-request.ts';
 import type { HttpResponse } from '../network/client/simple-response.ts';

@@ -1,11 +1,10 @@
+import type { LateFault, Reloaded } from '@kimberlite/app-runtime';
 import type { Caller } from '@kimberlite/base';
 import type { Functions } from '@kimberlite/functions/runtime';
 import type { Clock, Logger } from '@kimberlite/host';
 import type { Pages } from '../admin/admin-http.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { RereadConfig } from '../config/live-settings.ts';
-import type { LateFault } from '../containment/contain-application.ts';
-import type { Reloaded } from '../functions/node-functions.ts';
 import type { LoadedMachine } from '../machine/load-machine.ts';
 import type { Address } from '../config/address.ts';
 

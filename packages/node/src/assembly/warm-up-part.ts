@@ -1,6 +1,6 @@
+import { scheduleWarmUp } from '@kimberlite/app-runtime';
 import { WarmUp } from '@kimberlite/functions/runtime';
-import { nodeHasher } from '@kimberlite/node-base';
-import { scheduleWarmUp } from '../functions/warm-up-schedule.ts';
+import { nodeHasher } from '@kimberlite/node-base/checksums';
 import type { NodeAssembly } from './node-assembly.ts';
 
 export function startWarmUp({ host, functions, logger, closing }: NodeAssembly): void {

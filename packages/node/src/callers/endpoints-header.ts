@@ -1,4 +1,4 @@
-import type { ErrorReport } from '@kimberlite/node-base';
+import type { ErrorReport } from '@kimberlite/node-base/answers';
 import type { HttpResponse } from '../network/client/simple-response.ts';
 
 export const endpointsHeader = 'kimberlite-endpoints';

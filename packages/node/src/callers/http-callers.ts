@@ -1,29 +1,17 @@
+import type { Callers, Identified, Identity, Reached, Share } from '@kimberlite/app-runtime/ports';
 import { err, ok, type Result } from '@kimberlite/base';
 import { type CallDenial, type Credentials, notPublicMessage, signedOut } from '@kimberlite/host';
-import { type Answer, refusal } from '@kimberlite/node-base';
-import type { Authenticator, Login, LoginResult } from '../security/authenticator.ts';
-import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
+import { type Answer, refusal } from '@kimberlite/node-base/answers';
+import type { Authenticator, LoginResult } from '../security/authenticator.ts';
+import { SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
 
 export interface HttpCallersOptions extends SubjectQuotasOptions {
   readonly authenticator: Authenticator;
   readonly revocationOf: (credentials: Credentials) => CallDenial | null;
 }
 
-/** Credentials that can be checked again while their request runs. */
-export interface Identity extends Credentials {
-  readonly lapsed?: Login['lapsed'];
-}
-
-type Identified = Result<Identity | undefined, Answer>;
-
-/** The function or route that a request is for. */
-export interface Reached {
-  readonly tenantId: number;
-  readonly isPublic: boolean;
-}
-
 /** Finds out who makes a request, and keeps each caller within its limits. */
-export class HttpCallers {
+export class HttpCallers implements Callers {
   private readonly options: HttpCallersOptions;
   private readonly quotas: SubjectQuotas;
 

@@ -1,4 +1,4 @@
-import { bodyBytesMax } from '@kimberlite/node-base';
+import { bodyBytesMax } from '@kimberlite/node-base/body-limit';
 
 export { bodyBytesMax };
 

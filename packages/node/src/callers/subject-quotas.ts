@@ -5,9 +5,10 @@
 // For example, a user whose slow uploads fill a quarter of the requests gets `QuotaExceeded` for the next one, while
 // other users are served.
 
+import type { Share } from '@kimberlite/app-runtime/ports';
 import type { Caller } from '@kimberlite/base';
 import { CallRates, isLimited, rateMessage, subjectKey, type SubjectLimits, visitorCallBytes } from '@kimberlite/host';
-import { type Answer, errorAnswer, notApplied } from '@kimberlite/node-base';
+import { type Answer, errorAnswer, notApplied } from '@kimberlite/node-base/answers';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { pressureShare, type Visitors } from '../security/visitors.ts';
@@ -22,15 +23,6 @@ export interface SubjectQuotasOptions {
   readonly callWaitMs: (caller: Caller) => number;
   readonly visitors: Visitors;
   readonly metrics: NodeMetrics;
-}
-
-/** What a running request holds of its subject's quota. */
-export interface Share {
-  /** Counts bytes of the body. Returns a refusal if they are too many, or null. */
-  readonly reserve: (bytes: number) => Answer | null;
-  /** Charges the subject's rate limit for the number of calls in the request, once its body is parsed. */
-  readonly counted: (calls: number) => void;
-  readonly end: () => void;
 }
 
 /** The part of a node's running requests and their bodies that a limited subject may take. */

@@ -1,6 +1,6 @@
 import { type Caller, err, ok, visitorAt } from '@kimberlite/base';
 import type { TokenCheck, TokenVerdict } from '@kimberlite/host';
-import { expire } from '@kimberlite/node-base';
+import { expire } from '@kimberlite/node-base/expire';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { Source } from '../network/client/source.ts';
 import { type Authenticator, type LoginResult, notJwtMessage } from '../security/authenticator.ts';

@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
+import type { ServedActions } from '@kimberlite/app-runtime/ports';
 import { receiveSmallFrames } from '@kimberlite/client/embedded';
 import type { ConnectionId } from '@kimberlite/host';
 import { WebSocket } from 'ws';
-import type { ActionConnection } from '../actions/action-connection.ts';
 import type { Source } from '../network/client/source.ts';
 import { closeReason } from '../network/close-codes.ts';
 import { sendBinary } from '../network/send-binary.ts';
@@ -32,7 +32,7 @@ export class ClientLink {
   /** Null until the token in its first frame, or the lack of one, is accepted. */
   login: Login | null = null;
   /** Set if the connection carries calls to the application's actions. The host then sees none of its frames. */
-  actions: ActionConnection | null = null;
+  actions: ServedActions | null = null;
   readonly source: Source;
   readonly socket: WebSocket;
   readonly raw: Duplex;

@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { ActionSocket, OutputReader, ServedActions } from '@kimberlite/app-runtime/ports';
 import type { ReplicaId } from '@kimberlite/base';
 import { actionsPath } from '@kimberlite/client/internal';
 import {
@@ -13,8 +14,6 @@ import {
 } from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { ActionCallers } from '../actions/action-callers.ts';
-import { ActionConnection, readActionLogin } from '../actions/action-connection.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import { type Act, actionPath, isDeployRoute, serveAction } from '../admin/action-socket.ts';
@@ -23,7 +22,6 @@ import { actionHeader } from '../admin/admin-actions.ts';
 import { ClientLink, policyViolation } from './client-link.ts';
 import type { AdminAccess, AdminGuard } from '../admin/admin-access.ts';
 import { logsPath, serveLogs } from '../admin/logs-socket.ts';
-import type { HandlerOutput } from '../logging/handler-output.ts';
 import type { Authenticator, Login } from '../security/authenticator.ts';
 import { isEncrypted, isPublic, type NodeTls } from '../security/node-tls.ts';
 import { CallTokenChecker } from './call-token-checker.ts';
@@ -64,7 +62,7 @@ export interface ClientNetworkOptions {
   readonly fleet: Fleet;
   readonly authorize: AdminAccess;
   readonly isStillAdmitted: AdminGuard['isStillAdmitted'];
-  readonly output: HandlerOutput;
+  readonly output: OutputReader;
   /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
   /**
@@ -81,7 +79,7 @@ export interface ClientNetworkOptions {
   readonly primary: () => number | undefined;
   readonly allowsActions: () => boolean;
   readonly act: Act;
-  readonly actionCallers: ActionCallers;
+  readonly serveActions: (socket: ActionSocket) => ServedActions;
   /** Answers the HTTP requests that are not WebSocket upgrades. */
   readonly request: HttpListener;
   /** The limit on one connection's queue of unread output. */
@@ -420,7 +418,7 @@ export class ClientNetwork implements Clients {
     const { metrics, authenticator, codec, visitors } = this.options;
     const login = new ClientLogin({
       authenticator,
-      tokenOf: (frame) => (link.actions === null ? helloToken(codec, frame) : readActionLogin(frame)),
+      tokenOf: (frame) => (link.actions === null ? helloToken(codec, frame) : link.actions.tokenOf(frame)),
       socket,
       source,
       visitors,
@@ -454,9 +452,8 @@ export class ClientNetwork implements Clients {
     this.options.opened(link.id);
   }
 
-  private actionsOf(link: ClientLink): ActionConnection {
-    return new ActionConnection({
-      callers: this.options.actionCallers,
+  private actionsOf(link: ClientLink): ServedActions {
+    return this.options.serveActions({
       address: link.source.address,
       credentials: () => link.login?.credentials,
       send: (frame) => this.send(link.id, frame),

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
-import { decodeTextFile } from '@kimberlite/node-base';
+import { decodeTextFile } from '@kimberlite/node-base/text-file';
 import { LineCounter, parseDocument } from 'yaml';
 import { configKeys, keyDefinitions, keyNames, variableOf } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';

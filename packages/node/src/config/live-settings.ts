@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Result } from '@kimberlite/base';
 import { type Logger, type SubjectLimits, visitorLimitsDefault } from '@kimberlite/host';
-import { truncateUtf8 } from '@kimberlite/node-base';
+import { truncateUtf8 } from '@kimberlite/node-base/truncate-utf8';
 import type { StatusWarning } from '@kimberlite/wire';
 import { type ConfigKeyName, keyDefinitions, keyNames } from './config-keys.ts';
 import type { ConfigProblem } from './config-problem.ts';

@@ -3,7 +3,7 @@ import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { err, ok, type Result } from '@kimberlite/base';
-import { type Answer, errorAnswer, type ErrorReport } from '@kimberlite/node-base';
+import { type Answer, errorAnswer, type ErrorReport } from '@kimberlite/node-base/answers';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { nameEndpoints } from '../callers/endpoints-header.ts';
 import { remoteAddressOf } from '../network/client/proxy-protocol.ts';

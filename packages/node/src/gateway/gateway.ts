@@ -1,7 +1,8 @@
+import type { CallGateway, FunctionResult } from '@kimberlite/app-runtime/ports';
 import { isInForce } from '@kimberlite/base';
 import { type EncodedCommand, type Flights, retryableWithKey } from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
-import { decodeLazily } from '@kimberlite/node-base';
+import { decodeLazily } from '@kimberlite/node-base/encoded-answer';
 import { encodeQueryCall, pack } from '@kimberlite/wire/client';
 import {
   type Addressed,
@@ -29,11 +30,6 @@ export interface FunctionCall {
   readonly level: Level;
 }
 
-export interface FunctionResult {
-  readonly result: CallResult;
-  readonly isQuery: boolean;
-}
-
 export const linearizable: Level = { type: 'linearizable' };
 
 const hasCode = (result: CallResult, code: string): boolean =>
@@ -45,7 +41,7 @@ const unchanged: Finish<CallResult> = (result) => result;
  * Where HTTP requests and the calls of actions and routes enter the cluster. See
  * docs/internals/requests.md#the-gateway.
  */
-export class Gateway {
+export class Gateway implements CallGateway {
   readonly clients: SdkClients;
   private readonly options: GatewayOptions;
   private readonly byFlight: Carrier;

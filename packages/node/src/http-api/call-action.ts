@@ -1,6 +1,6 @@
+import type { AdmittedCall } from '@kimberlite/app-runtime';
 import type { CallResult } from '@kimberlite/client/internal';
-import type { Answer, ErrorReport } from '@kimberlite/node-base';
-import type { AdmittedCall } from '../actions/action-callers.ts';
+import type { Answer, ErrorReport } from '@kimberlite/node-base/answers';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { call, type CallOptions } from './call.ts';
 import { bodyProblem, readBody } from './read-body.ts';

@@ -8,10 +8,10 @@ import {
   jsonAnswer,
   refusal,
   reportOf,
-  resultBytesOf,
   retryHeaders,
   statusOf,
-} from '@kimberlite/node-base';
+} from '@kimberlite/node-base/answers';
+import { resultBytesOf } from '@kimberlite/node-base/encoded-answer';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { type FunctionCall, linearizable } from '../gateway/gateway.ts';
 import { tooManyResponses } from './exec-response.ts';

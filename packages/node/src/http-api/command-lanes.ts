@@ -1,6 +1,7 @@
 import { assert, err, isInForce, ok } from '@kimberlite/base';
 import type { EncodedCommand, Sender } from '@kimberlite/client/embedded';
-import { type ErrorReport, Slots } from '@kimberlite/node-base';
+import type { ErrorReport } from '@kimberlite/node-base/answers';
+import { Slots } from '@kimberlite/node-base/slots';
 import { largeBatchesMax } from '../callers/http-limits.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { Gateway } from '../gateway/gateway.ts';

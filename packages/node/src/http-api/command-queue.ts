@@ -7,7 +7,8 @@
 import { commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
 import type { CommandResult, EncodedCommand } from '@kimberlite/client/embedded';
 import { isCrowdedOut } from '@kimberlite/kernel';
-import { type ErrorReport, notApplied, type Slots } from '@kimberlite/node-base';
+import { type ErrorReport, notApplied } from '@kimberlite/node-base/answers';
+import type { Slots } from '@kimberlite/node-base/slots';
 import { batchOverheadBytes, chainCommand, compactItemBytesMax } from '@kimberlite/wire/client';
 import { smallCommandsMax } from '../callers/http-limits.ts';
 

@@ -1,5 +1,12 @@
 import type { CommandResult, EncodedCommand } from '@kimberlite/client/embedded';
-import { type Answer, type ErrorReport, notApplied, reportOf, retryHeaders, statusOf } from '@kimberlite/node-base';
+import {
+  type Answer,
+  type ErrorReport,
+  notApplied,
+  reportOf,
+  retryHeaders,
+  statusOf,
+} from '@kimberlite/node-base/answers';
 import { toJson } from '@kimberlite/wire';
 import { responseBytesMax, rowReserveBytes, smallResponseBytes } from '../callers/http-limits.ts';
 import type { ResponseBudget } from './response-budget.ts';

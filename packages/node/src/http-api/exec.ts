@@ -8,7 +8,7 @@ import {
   refusal,
   reportOf,
   statusOf,
-} from '@kimberlite/node-base';
+} from '@kimberlite/node-base/answers';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import type { CommandQueue } from './command-queue.ts';
 import { ExecResponse, tooManyResponses } from './exec-response.ts';

@@ -1,5 +1,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
+import type { ActionCallers, Site } from '@kimberlite/app-runtime';
+import type { Identity, Share } from '@kimberlite/app-runtime/ports';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
 import type { Sender } from '@kimberlite/client/embedded';
@@ -8,12 +10,11 @@ import {
   type Answer,
   errorAnswer,
   type ErrorReport,
-  expire,
   lengthOf,
   refusal,
   stoppingMessage,
-} from '@kimberlite/node-base';
-import type { ActionCallers } from '../actions/action-callers.ts';
+} from '@kimberlite/node-base/answers';
+import { expire } from '@kimberlite/node-base/expire';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { RequestForwarder } from '../fleet/request-forwarder.ts';
@@ -30,7 +31,6 @@ import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { andThen, type Awaitable } from '../platform/awaitable.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
-import type { Site } from '../site/site.ts';
 import { endpointsHeader, nameEndpoints } from '../callers/endpoints-header.ts';
 import { call, type CallOptions, callPath, type CallTarget, callTargetOf } from './call.ts';
 import { callAction } from './call-action.ts';
@@ -39,13 +39,13 @@ import { CommandLanes, type CommandLanesOptions } from './command-lanes.ts';
 import type { Job } from './command-queue.ts';
 import { Exchange } from './exchange.ts';
 import { exec } from './exec.ts';
-import { HttpCallers, type HttpCallersOptions, type Identity } from '../callers/http-callers.ts';
+import { HttpCallers, type HttpCallersOptions } from '../callers/http-callers.ts';
 import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from '../callers/http-limits.ts';
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
 import { type RoutesOptions, serveRoute } from './routes.ts';
-import { type Share, shareMax } from '../callers/subject-quotas.ts';
+import { shareMax } from '../callers/subject-quotas.ts';
 import type { HttpRequest } from '../network/client/simple-request.ts';
 import type { HttpResponse } from '../network/client/simple-response.ts';
 

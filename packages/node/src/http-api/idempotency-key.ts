@@ -10,7 +10,7 @@ import {
   validate,
   windowTenant,
 } from '@kimberlite/kernel';
-import { type Answer, refusal } from '@kimberlite/node-base';
+import { type Answer, refusal } from '@kimberlite/node-base/answers';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { largeLengthOf } from './large-json.ts';
 import { commandsMax } from '../callers/http-limits.ts';

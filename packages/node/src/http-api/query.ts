@@ -11,7 +11,7 @@ import {
   lengthOf,
   refusal,
   reportOf,
-} from '@kimberlite/node-base';
+} from '@kimberlite/node-base/answers';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { largeLengthOf } from './large-json.ts';

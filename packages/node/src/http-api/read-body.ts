@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { err, ok, requestBodyBytesMax, type Result, type Role } from '@kimberlite/base';
-import { type Answer, type ErrorReport, notApplied, refusal } from '@kimberlite/node-base';
+import { type Answer, type ErrorReport, notApplied, refusal } from '@kimberlite/node-base/answers';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
 import {

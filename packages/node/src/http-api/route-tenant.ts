@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import type { ActionCallers } from '@kimberlite/app-runtime';
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
-import { type Answer, refusal } from '@kimberlite/node-base';
-import type { ActionCallers } from '../actions/action-callers.ts';
+import { type Answer, refusal } from '@kimberlite/node-base/answers';
 import { LogThrottle } from '../logging/log-throttle.ts';
 
 const overridden =

@@ -1,9 +1,14 @@
+import type {
+  AdmittedCall,
+  ResponseHead,
+  ResponsePart,
+  RouteCaller,
+  RouteRequest,
+  RunEnd,
+  RunHandle,
+} from '@kimberlite/app-runtime';
 import { decodeFailure, KimberliteError } from '@kimberlite/client/internal';
-import type { Answer } from '@kimberlite/node-base';
-import type { AdmittedCall } from '../actions/action-callers.ts';
-import type { RunHandle } from '../actions/action-runs.ts';
-import type { RouteCaller } from '../actions/run.ts';
-import type { ResponseHead, ResponsePart, RouteRequest, RunEnd } from '../actions/protocol/messages.ts';
+import type { Answer } from '@kimberlite/node-base/answers';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { forwardedHeader } from '../fleet/forwarded.ts';
 import type { NodeMetrics } from '../metrics/metrics.ts';

@@ -1,10 +1,15 @@
+import {
+  type ActionCallers,
+  type AdmittedCall,
+  chunkBytesMax,
+  type HeaderList,
+  type RouteRequest,
+} from '@kimberlite/app-runtime';
+import type { Identity } from '@kimberlite/app-runtime/ports';
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Route, RouteHttpOptions } from '@kimberlite/functions';
 import type { Logger } from '@kimberlite/host';
-import { type Answer, refusal } from '@kimberlite/node-base';
-import type { ActionCallers, AdmittedCall } from '../actions/action-callers.ts';
-import { chunkBytesMax } from '../actions/protocol/limits.ts';
-import type { HeaderList, RouteRequest } from '../actions/protocol/messages.ts';
+import { type Answer, refusal } from '@kimberlite/node-base/answers';
 import { type Fleet, proofHeader } from '../fleet/fleet.ts';
 import { forwardedHeader, forwardedOf } from '../fleet/forwarded.ts';
 import type { RequestForwarder } from '../fleet/request-forwarder.ts';
@@ -12,7 +17,6 @@ import { type OriginCheck, schemeOf } from '../network/origin-check.ts';
 import { andThen, type Awaitable } from '../platform/awaitable.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
-import type { Identity } from '../callers/http-callers.ts';
 import { bodyBytesMax } from '../callers/http-limits.ts';
 import { noBytes, readBody, tooLarge } from './read-body.ts';
 import type { Exchange } from './exchange.ts';

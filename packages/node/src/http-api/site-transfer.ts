@@ -1,13 +1,18 @@
-import { type Answer, refusal } from '@kimberlite/node-base';
+import {
+  nameOfPath,
+  properPath,
+  readPart,
+  responseFor,
+  type Site,
+  type SiteFile,
+  wantsPage,
+} from '@kimberlite/app-runtime';
+import { type Answer, refusal } from '@kimberlite/node-base/answers';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import type { InputScheduler, Steps } from '../network/client/input-scheduler.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { downloadStallMs } from '../network/socket-limits.ts';
 import type { Visitors } from '../security/visitors.ts';
-import { responseFor } from '../site/file-response.ts';
-import { readPart, type SiteFile } from '../site/site-file.ts';
-import { nameOfPath, properPath, wantsPage } from '../site/site-paths.ts';
-import type { Site } from '../site/site.ts';
 import type { Exchange } from './exchange.ts';
 import type { HttpResponse } from '../network/client/simple-response.ts';
 

@@ -4,7 +4,7 @@ import { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import acme, { type Authorization, type Client, type Order } from 'acme-client';
-import { decodeTextFile } from '@kimberlite/node-base';
+import { decodeTextFile } from '@kimberlite/node-base/text-file';
 import type { Pair } from './certificate-record.ts';
 import { retryAfterMsOf } from './order-schedule.ts';
 import type { OrderInput, OrderStep } from './order-thread.ts';

@@ -2,7 +2,7 @@ import { createKernelStateMachine } from '@kimberlite/adapter';
 import { type FunctionRunner, withFunctions } from '@kimberlite/functions/runtime';
 import type { HostOptions } from '@kimberlite/host';
 import { type CustomOptions, createCustomStateMachine, type Program } from '@kimberlite/machine/runtime';
-import { nodeDecodeText } from '@kimberlite/node-base';
+import { nodeDecodeText } from '@kimberlite/node-base/checksums';
 
 /** The node never looks into the state: it only hands it back to the state machine that made it. */
 type OpaqueStateMachine = HostOptions<unknown>['stateMachine'];

@@ -1,11 +1,10 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
+import { isTypeScript, loadAs, type LoadedModule, loadModule, noteApplicationFile } from '@kimberlite/app-runtime';
 import type { AnyMachine } from '@kimberlite/machine';
 import { holdState, type Program, problemOfMachine, versionsOf } from '@kimberlite/machine/runtime';
-import { nodeHasher, StartError } from '@kimberlite/node-base';
-import { noteApplicationFile } from '../containment/places.ts';
-import { type LoadedModule, loadAs, loadModule } from '../modules/load-module.ts';
-import { isTypeScript } from '../modules/resolve-import.ts';
+import { nodeHasher } from '@kimberlite/node-base/checksums';
+import { StartError } from '@kimberlite/node-base/start-error';
 import { version } from '../platform/version.ts';
 import { guard, installPurityGuard, temporaryGuard } from './purity-guard.ts';
 import { type CodeVersions, versionField } from './state-mark-file.ts';

@@ -1,7 +1,5 @@
+import { Owner, type Refusals, runWatched, withoutExits } from '@kimberlite/app-runtime';
 import { type Program, versionsOf } from '@kimberlite/machine/runtime';
-import { Owner, runWatched } from '../containment/application-code.ts';
-import { withoutExits } from '../containment/exit-traps.ts';
-import type { Refusals } from '../containment/refusals.ts';
 import type { LoadedMachine } from './load-machine.ts';
 
 /**

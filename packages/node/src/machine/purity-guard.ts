@@ -1,9 +1,17 @@
 import { syncBuiltinESMExports } from 'node:module';
+import {
+  type Define,
+  define,
+  impureSources,
+  type Impurity,
+  isContained,
+  Owner,
+  type Replace,
+  runAs,
+  trapExits,
+  watchSource,
+} from '@kimberlite/app-runtime';
 import { isInForce, protocolVersion } from '@kimberlite/base';
-import { Owner, runAs } from '../containment/application-code.ts';
-import { isContained } from '../containment/contain-application.ts';
-import { type Replace, trapExits } from '../containment/exit-traps.ts';
-import { type Define, define, type Impurity, impureSources, watchSource } from '../containment/impure-sources.ts';
 
 // The purity guard makes clocks, randomness and timers throw inside a custom state machine. It is active in every
 // process, not only in `kimberlite dev`, because a command that one process rejects and another accepts would make

@@ -1,6 +1,6 @@
+import { nextTermination } from '@kimberlite/app-runtime';
 import type { HostOptions, Logger } from '@kimberlite/host';
 import { MemoryDamage, Preview, ReplayMismatch } from '@kimberlite/vsr';
-import { nextTermination } from '../containment/contain-application.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import type { LoadedMachine } from './load-machine.ts';
 import { readMachineMarker } from '../storage/machine-marker.ts';

@@ -12,7 +12,8 @@ import {
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Checksum, Op } from '@kimberlite/base';
-import { nodeCrc32, StartError } from '@kimberlite/node-base';
+import { nodeCrc32 } from '@kimberlite/node-base/checksums';
+import { StartError } from '@kimberlite/node-base/start-error';
 import type { StateMark } from '@kimberlite/vsr';
 import { syncDirectory } from '../storage/machine-marker.ts';
 

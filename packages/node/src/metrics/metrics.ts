@@ -1,5 +1,5 @@
 import type { Metrics, RequestKind } from '@kimberlite/host';
-import { bucketBoundsUs, Durations } from '@kimberlite/node-base';
+import { bucketBoundsUs, Durations } from '@kimberlite/node-base/durations';
 import { Counter, Gauge, type Metric, type MetricValueWithName, Registry } from 'prom-client';
 import { explain } from './metric-help.ts';
 import { collectProcessMetrics } from './process-metrics.ts';

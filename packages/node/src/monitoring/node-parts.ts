@@ -1,7 +1,7 @@
+import type { FunctionReports } from '@kimberlite/app-runtime/ports';
 import type { Host, Logger } from '@kimberlite/host';
 import type { NodeConfig } from '../config/config.ts';
 import type { LiveSettings } from '../config/live-settings.ts';
-import type { NodeFunctions } from '../functions/node-functions.ts';
 import type { CertificateKeeper } from '../https/certificate-keeper.ts';
 import type { ClientNetwork } from '../client-port/client-network.ts';
 import type { PeerNetwork } from '../peers/peer-network.ts';
@@ -25,7 +25,7 @@ export interface NodeParts {
   readonly host: Host<unknown>;
   readonly peers: PeerNetwork;
   readonly clients: ClientNetwork;
-  readonly functions: NodeFunctions;
+  readonly functions: { readonly metrics: FunctionReports };
   readonly usage: NodeUsage | undefined;
   readonly backups: BackupRecords;
   readonly heap: ProcessHeap;

@@ -1,4 +1,4 @@
-import { truncateUtf8 } from '@kimberlite/node-base';
+import { truncateUtf8 } from '@kimberlite/node-base/truncate-utf8';
 
 /** Why one replica refuses another. Each has its own close code, so that both sides can log it. */
 export type PeerRefusalCode =

@@ -1,9 +1,13 @@
 import type { Duplex } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { z } from 'zod';
-import type { CrashNotice, NoticeTarget, RelayedNotice } from '../containment/notice-thread.ts';
-import type { PeerCrashes } from '../containment/peer-crashes.ts';
-import type { Watchdog } from '../containment/watchdog.ts';
+import type {
+  CrashNotice,
+  NoticeReceiver,
+  NoticeSender,
+  NoticeTarget,
+  RelayedNotice,
+} from '@kimberlite/app-runtime/ports';
 
 // While V8 runs out of memory in a function, the node's main thread can send nothing, and clients resend the call to
 // the next primary. The watchdog's thread therefore has a connection of its own to each peer, on which it reports the
@@ -36,9 +40,9 @@ function parseNotice(line: string): z.infer<typeof lineSchema> | undefined {
 }
 
 export interface CrashNoticesOptions {
-  readonly watchdog: Pick<Watchdog, 'dial' | 'relay' | 'whenWatching' | 'announcePause'>;
+  readonly watchdog: NoticeSender;
   readonly pausing: (peer: number, pauseMs: number) => void;
-  readonly crashes: Pick<PeerCrashes, 'received' | 'lost'>;
+  readonly crashes: NoticeReceiver;
   /** Gives null if the peer cannot be dialled now. Each `attempt` may take another of its addresses. */
   readonly findTarget: (peer: number, attempt: number, done: (target: NoticeTarget | null) => void) => void;
 }

@@ -11,7 +11,7 @@ import type { PeerFigures } from './peer-figures.ts';
 import type { HandshakeOptions } from './peer-handshake.ts';
 import { PeerHandshake } from './peer-handshake.ts';
 import { closeGraceMs, handshakeTimeoutMs, livenessTickMs, peerSilentTicksMax } from '../network/socket-limits.ts';
-import { truncateUtf8 } from '@kimberlite/node-base';
+import { truncateUtf8 } from '@kimberlite/node-base/truncate-utf8';
 import type { PeerHello } from '@kimberlite/wire';
 
 export interface PeerLinkEvents {

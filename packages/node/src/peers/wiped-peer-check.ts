@@ -1,6 +1,6 @@
 import { formatView, encodeUtf8, replicasMax } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
-import { nodeHasher } from '@kimberlite/node-base';
+import { nodeHasher } from '@kimberlite/node-base/checksums';
 import { z } from 'zod';
 import { SavedFile } from '../platform/saved-file.ts';
 

@@ -1,7 +1,9 @@
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import type { Heap } from '@kimberlite/host';
-import { collectAtOnce, memoryLimitBytes, oldSpaceLimitBytes } from '@kimberlite/node-base';
+import { collectAtOnce } from '@kimberlite/node-base/collect';
+import { oldSpaceLimitBytes } from '@kimberlite/node-base/heap-limit';
+import { memoryLimitBytes } from '@kimberlite/node-base/memory-limit';
 import { EarlyCollector, startCollection } from './early-collector.ts';
 
 /**

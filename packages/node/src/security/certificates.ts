@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { clusterUri, err, ok } from '@kimberlite/base';
-import { hasName } from '@kimberlite/node-base';
+import { hasName } from '@kimberlite/node-base/certificate-name';
 import type { NodeConfig } from '../config/config.ts';
 import { advertisedUrls } from '../network/node-addresses.ts';
 import type { LoadedCertificate, LoadedTls } from './loaded-credentials.ts';

@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import { fingerprintOf, parsePublicKeys, TokenVerifier } from '@kimberlite/auth/verifier';
 import { err } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
-import { StartError } from '@kimberlite/node-base';
+import { StartError } from '@kimberlite/node-base/start-error';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { ConfigProblem } from '../config/config-problem.ts';
 import type { NodeConfig } from '../config/config.ts';

@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, createServer, type SecureContextOptions, TLSSocket } from 'node:tls';
 import { FairQueue } from '@kimberlite/base/internal';
 import type { Logger } from '@kimberlite/host';
-import { hasName } from '@kimberlite/node-base';
+import { hasName } from '@kimberlite/node-base/certificate-name';
 import type { TlsMode } from '../config/security-config.ts';
 import { LogThrottle } from '../logging/log-throttle.ts';
 import type { PortKey } from '../config/address.ts';

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { err, type Result } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
-import { decodeTextFile, StartError } from '@kimberlite/node-base';
+import { StartError } from '@kimberlite/node-base/start-error';
+import { decodeTextFile } from '@kimberlite/node-base/text-file';
 
 /** Describes a value that is parsed from several files together, such as a certificate and its key. */
 export interface FileSource<T> {

@@ -1,7 +1,7 @@
 import { mkdir, open } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { Disk } from '@kimberlite/log';
-import { StartError } from '@kimberlite/node-base';
+import { StartError } from '@kimberlite/node-base/start-error';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import { DiskMeter } from './disk-meter.ts';
 import { createFileDisk, type FileDisk } from './file-disk.ts';

@@ -1,5 +1,5 @@
 import type { Completion, Disk } from '@kimberlite/log';
-import { Durations } from '@kimberlite/node-base';
+import { Durations } from '@kimberlite/node-base/durations';
 
 /** Only the log's files are timed. A checkpoint's sync covers far more data, and no request waits for it. */
 const isLogFile = (file: string): boolean => file.startsWith('segment-') || file.startsWith('headers-');

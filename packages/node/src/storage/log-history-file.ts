@@ -1,6 +1,6 @@
 import { encodeUtf8, replicasMax } from '@kimberlite/base';
 import type { Logger, LogHistoryStore } from '@kimberlite/host';
-import { nodeHasher } from '@kimberlite/node-base';
+import { nodeHasher } from '@kimberlite/node-base/checksums';
 import { type LogHistory, viewSpansMax } from '@kimberlite/vsr';
 import { z } from 'zod';
 import { SavedFile } from '../platform/saved-file.ts';

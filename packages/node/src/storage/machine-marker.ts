@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { machineNamePattern } from '@kimberlite/machine/runtime';
-import { StartError } from '@kimberlite/node-base';
+import { StartError } from '@kimberlite/node-base/start-error';
 
 // The file that records which custom state machine a data directory belongs to. If a node opened that directory with
 // the built-in table machine, it would reject every logged command, and then replace the log with an empty checkpoint.

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseFileName } from '@kimberlite/log';
-import { StartError } from '@kimberlite/node-base';
+import { StartError } from '@kimberlite/node-base/start-error';
 import { syncDirectory } from './machine-marker.ts';
 
 // A data directory has this file from before a restore's first write until after its last. No node starts on such a

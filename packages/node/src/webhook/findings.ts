@@ -1,4 +1,4 @@
-import { truncateUtf8 } from '@kimberlite/node-base';
+import { truncateUtf8 } from '@kimberlite/node-base/truncate-utf8';
 import {
   type ClusterWarning,
   clusterWarnings,

@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { err, ok, type Result } from '@kimberlite/base';
-import { decodeTextFile } from '@kimberlite/node-base';
+import { decodeTextFile } from '@kimberlite/node-base/text-file';
 import { version } from '../platform/version.ts';
 import type { WebhookMessage } from './message.ts';
 

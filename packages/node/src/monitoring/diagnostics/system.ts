@@ -1,5 +1,5 @@
 import * as os from 'node:os';
-import { memoryLimitBytes } from '@kimberlite/node-base';
+import { memoryLimitBytes } from '@kimberlite/node-base/memory-limit';
 import { version } from '../../platform/version.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { bucketBoundsUs } from '@kimberlite/node-base';
+import { bucketBoundsUs } from '@kimberlite/node-base/durations';
 import type { LoadSample, Percentiles, StatusRow } from '@kimberlite/wire';
 import type { Registry } from 'prom-client';
 

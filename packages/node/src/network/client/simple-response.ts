@@ -1,6 +1,6 @@
 import { type OutgoingHttpHeaders, STATUS_CODES, validateHeaderName, validateHeaderValue } from 'node:http';
 import type { Socket } from 'node:net';
-import { WriteBuffer } from '@kimberlite/node-base';
+import { WriteBuffer } from '@kimberlite/node-base/write-buffer';
 import type { HttpRequest, SimpleRequest } from './simple-request.ts';
 
 type HeaderValue = string | number | readonly string[];

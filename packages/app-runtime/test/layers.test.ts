@@ -1,0 +1,3 @@
+import { testLayers } from '../../../test/support/layers.ts';
+
+testLayers('app-runtime');
