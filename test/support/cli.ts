@@ -41,6 +41,8 @@ export async function cli(
   return { code, out: command.out, err: command.err };
 }
 
-/** Runs a command in this process, for tests that run very many. The first call loads the CLI. */
-export const cliInProcess: typeof run = async (args, options) =>
-  (await import('../../packages/cli/test/harness.ts')).run(args, options);
+/** Runs a command in this process, which is far cheaper. A data directory that it creates has small log files. */
+export const cliInProcess: typeof run = async (args, options) => {
+  (await import('./small-log.ts')).useSmallLogFiles();
+  return (await import('../../packages/cli/test/harness.ts')).run(args, options);
+};

@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { connect, type ConnectOptions, type Database } from '@kimberlite/client';
 import { ProcessCluster, type ProcessClusterOptions } from '@kimberlite/drill';
-import { explainProblems, formatNode, loadConfig } from '@kimberlite/node';
+import { explainProblems, loadConfig } from '@kimberlite/node';
 import { cleanUp } from './cleanup.ts';
 import { bin } from './cli.ts';
 import { temporaryDirectory } from './files.ts';
+import { formatSmall } from './nodes.ts';
 
 /** Drill's `ProcessCluster`, with what tests need besides. */
 export type TestCluster = ProcessCluster & {
@@ -20,18 +21,18 @@ export type TestCluster = ProcessCluster & {
 /** Defaults: three nodes of this build in a temporary directory. */
 export type ClusterOptions = Partial<ProcessClusterOptions>;
 
-/** Does what `kimberlite format` does, without the cost of starting a process. */
-async function format(file: string): Promise<void> {
+/** Does what `kimberlite format` does, without the cost of a process and of large log files. */
+export async function formatHere(file: string): Promise<void> {
   const loaded = loadConfig({ file });
   if (!loaded.ok) throw new Error(explainProblems(loaded.error));
-  await formatNode(loaded.value.config);
+  await formatSmall(loaded.value.config);
 }
 
 /** Formats a cluster of node processes, and starts none. */
 export async function createCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   const { path: directory, remove } =
     options.directory === undefined ? temporaryDirectory() : { path: options.directory, remove: () => {} };
-  const build = options.bin === undefined ? { bin, format } : { bin: options.bin };
+  const build = options.bin === undefined ? { bin, format: formatHere } : { bin: options.bin };
   const cluster = await ProcessCluster.create({ ...build, nodes: 3, ...options, directory });
   const clients: Database[] = [];
   return Object.assign(cluster, {

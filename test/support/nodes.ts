@@ -2,9 +2,17 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type ConnectOptions, type Database } from '@kimberlite/client';
-import { checkConfig, explainProblems, type NodeConfig, type RunningNode, startNode } from '@kimberlite/node';
+import {
+  checkConfig,
+  explainProblems,
+  formatNode,
+  type NodeConfig,
+  type RunningNode,
+  startNode,
+} from '@kimberlite/node';
 import { cleanUp } from './cleanup.ts';
 import { freeBasePort } from './ports.ts';
+import { useSmallLogFiles } from './small-log.ts';
 
 // Single nodes, for tests that prepare data directories themselves, need known ports, or run nodes in this process.
 
@@ -59,6 +67,12 @@ export async function createLayout(directory: string, count: number, spare = 0):
 export async function planNodes(directory: string, count: number, settings: Settings = {}): Promise<PlannedNode[]> {
   const layout = await createLayout(directory, count);
   return Array.from({ length: count }, (_, replica) => planNode(layout, replica, settings));
+}
+
+/** Formats a node's data directory with small log files. */
+export function formatSmall(config: NodeConfig): Promise<void> {
+  useSmallLogFiles();
+  return formatNode(config);
 }
 
 type LogLine = (level: string, message: string, fields: Readonly<Record<string, unknown>>) => void;

@@ -6,10 +6,10 @@ import { text } from 'node:stream/consumers';
 import { createToken, generateSigningKey } from '@kimberlite/auth';
 import { protocolVersion } from '@kimberlite/base';
 import { clusterStatus, connect } from '@kimberlite/client';
-import { formatNode, startNode } from '@kimberlite/node';
+import { startNode } from '@kimberlite/node';
 import { createAuthority, issueCertificate } from '@kimberlite/auth/certificates';
 import { temporaryDirectory } from './files.ts';
-import { planNode, randomId } from './nodes.ts';
+import { formatSmall, planNode, randomId } from './nodes.ts';
 import { freeBasePort } from './ports.ts';
 import { RawClient } from './raw-client.ts';
 import { until } from './wait.ts';
@@ -38,7 +38,7 @@ export class SecureCluster {
     cluster.write('auth-keys.pem', cluster.signingKey.publicKey);
     for (const replica of cluster.replicas) {
       cluster.install(replica, await cluster.issue());
-      await formatNode(cluster.config(replica, null));
+      await formatSmall(cluster.config(replica, null));
     }
     return cluster;
   }

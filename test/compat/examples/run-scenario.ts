@@ -1,13 +1,13 @@
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { explainProblems, formatNode, loadConfig } from '@kimberlite/node';
+import { explainProblems, loadConfig } from '@kimberlite/node';
 import { build } from 'esbuild';
 import { expect } from 'vitest';
 import { cliInProcess } from '../../support/cli.ts';
 import { clusterForTest } from '../../support/cluster.ts';
 import { linkLibraries } from '../../support/example-libraries.ts';
 import { directoryForTest, repository } from '../../support/files.ts';
-import { createLayout, planNode, serve, type Settings } from '../../support/nodes.ts';
+import { createLayout, formatSmall, planNode, serve, type Settings } from '../../support/nodes.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { startProcess } from '../../support/process.ts';
 import type { Scenario } from './scenario.ts';
@@ -52,7 +52,7 @@ export async function expectCompiles(files: Files, allowed?: RegExp): Promise<vo
 /** Starts a node in this process, and returns its endpoint. */
 export async function plainNode(directory: string, settings: Settings = {}): Promise<string> {
   const node = planNode(await createLayout(directory, 1), 0, settings);
-  await formatNode(node.config);
+  await formatSmall(node.config);
   await serve(node);
   return node.endpoint;
 }
@@ -67,7 +67,7 @@ async function secureNodes(directory: string): Promise<string> {
     const file = join(directory, `node-${replica}.yaml`);
     const loaded = loadConfig({ file });
     if (!loaded.ok) throw new Error(explainProblems(loaded.error));
-    await formatNode(loaded.value.config);
+    await formatSmall(loaded.value.config);
     await serve({ config: loaded.value.config, file, endpoint, admin: '' });
   };
   await Promise.all([0, 1, 2].map(start));

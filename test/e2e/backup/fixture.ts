@@ -1,12 +1,11 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatNode } from '@kimberlite/node';
 import { expect } from 'vitest';
 import { follow } from '../../../packages/backup/src/network/follow.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cliInProcess, startCli } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';
-import { clientOf, type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
+import { clientOf, formatSmall, type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 
 // Everything here is cleaned up when the calling test ends.
@@ -36,7 +35,7 @@ export async function metricOf({ admin }: PlannedNode, name: string): Promise<nu
 /** A single node with the table `t` in tenant 1. */
 export async function singleNode(space: Workspace, settings: Record<string, string> = {}) {
   const [node] = (await planNodes(space.path(), 1, settings)) as [PlannedNode];
-  await formatNode(node.config);
+  await formatSmall(node.config);
   const running = await serve(node);
   const db = await clientOf([node]);
   await db.createTenant({ tenantId: 1, name: 'one' });

@@ -1,13 +1,12 @@
 import { appendFileSync, readdirSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { connectMachine } from '@kimberlite/client/machine';
-import { formatNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
 import { ArchiveWriter } from '../../../packages/backup/src/network/archive-writer.ts';
 import { prune } from '../../../packages/backup/src/network/retention.ts';
 import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { bin, startCli } from '../../support/cli.ts';
 import { upLine } from '../../support/dev.ts';
-import { clientOf, planNodes, serve } from '../../support/nodes.ts';
+import { clientOf, formatSmall, planNodes, serve } from '../../support/nodes.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { startProcess } from '../../support/process.ts';
 import { until } from '../../support/wait.ts';
@@ -165,7 +164,7 @@ test.concurrent("a machine's archive needs its module, and forks at a position",
   const space = workspace();
   const modules = writeModules(space.path());
   const [node] = await planNodes(space.path(), 1, { machine: modules.v1 });
-  await formatNode(node.config);
+  await formatSmall(node.config);
   await serve(node);
   const counterAt = async (endpoint: string) => {
     const counter = await connectMachine({ endpoints: [endpoint], machine: 'counter' });

@@ -1,8 +1,7 @@
 import { readdirSync, renameSync } from 'node:fs';
-import { formatNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
 import { readCatalog, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
-import { clientOf, createTable, type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
+import { clientOf, createTable, formatSmall, type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 import { eraseLog, followHere, metricOf, singleNode, statusOf, workspace, type Workspace } from './fixture.ts';
 
@@ -27,7 +26,7 @@ async function archiveOnce(space: Workspace, node: PlannedNode) {
 /** Overwrites a row until the node has trimmed a whole log file. */
 async function fillLogFile(node: Awaited<ReturnType<typeof singleNode>>): Promise<void> {
   const table = node.db.tenant(1).table('t');
-  for (let i = 0; i < 400; i++) await table.upsert({ id: 0, text: `${i}`.padEnd(200_000, 'x') });
+  for (let i = 0; i < 400; i++) await table.upsert({ id: 0, text: `${i}`.padEnd(12_000, 'x') });
   await until('a log file is held', async () => (await metricOf(node, 'archive_held_bytes')) > 0);
 }
 
@@ -35,7 +34,7 @@ const isReleased = async (node: PlannedNode) => !readdirSync(node.config.dataDir
 
 test('a node holds its log for a stopped archiver across a restart, also if the archive moves', async () => {
   const [space, elsewhere] = [workspace(), workspace()];
-  const node = await singleNode(space, { ...settings, archiveHoldBytes: String(100 * 2 ** 20) });
+  const node = await singleNode(space, { ...settings, archiveHoldBytes: String(6 * 2 ** 20) });
   const status = () => space.cli('status', '--check', '--endpoints', node.endpoint);
   expect(await status()).toMatchObject({ code: 0, out: expect.stringContaining('No backup') });
   await archiveOnce(space, node);
@@ -46,7 +45,7 @@ test('a node holds its log for a stopped archiver across a restart, also if the 
 
   const { code, out } = await status();
   expect(code).toBe(0);
-  expect(out).toMatch(/archiver-stopped.*holds 64 of at most 100 MiB.*\n.*archive-hold-filling/);
+  expect(out).toMatch(/archiver-stopped.*holds 4 of at most 6 MiB.*\n.*archive-hold-filling/);
   expect(out).not.toContain('No backup');
 
   renameSync(space.path('archive'), elsewhere.path('archive'));
@@ -70,7 +69,7 @@ test('an erasure does not wait for a stopped archiver, and status says so', asyn
 test('every node holds the log, until the operator retires the archive', async () => {
   const space = workspace();
   const nodes = await planNodes(space.path(), 3, settings);
-  for (const { config } of nodes) await formatNode(config);
+  for (const { config } of nodes) await formatSmall(config);
   const running = await Promise.all(nodes.map((node) => serve(node)));
   const table = await createTable(await clientOf(nodes));
   await archiveOnce(space, nodes[0]);

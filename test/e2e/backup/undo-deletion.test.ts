@@ -1,8 +1,7 @@
 import { rmSync } from 'node:fs';
-import { formatNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
 import { startCli } from '../../support/cli.ts';
-import { clientOf, createTable, planNodes, serve } from '../../support/nodes.ts';
+import { clientOf, createTable, formatSmall, planNodes, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 import { metricOf, singleNode, startArchiver, statusOf, workspace } from './fixture.ts';
 
@@ -11,7 +10,7 @@ const writers = 8;
 test('an archive taken under load and failover restores every row of a deleted tenant', async () => {
   const space = workspace();
   const nodes = await planNodes(space.path(), 3);
-  for (const { config } of nodes) await formatNode(config);
+  for (const { config } of nodes) await formatSmall(config);
   const processes = nodes.map(({ file }) => startCli(['start', '--config', file]));
   const db = await clientOf(nodes);
   const [doomed, other] = [await createTable(db, 7), await createTable(db, 8)];

@@ -4,14 +4,14 @@ import { createToken } from '@kimberlite/auth';
 import { protocolVersion } from '@kimberlite/base';
 import { clusterStatus, connect } from '@kimberlite/client';
 import { moveTenant } from '@kimberlite/kernel';
-import { checkSecurityFiles, formatNode, startNode } from '@kimberlite/node';
+import { checkSecurityFiles, startNode } from '@kimberlite/node';
 import { configOfFile } from '@kimberlite/operations';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { MoveDriver } from '../../../packages/backup/src/move/move-driver.ts';
 import { TenantParts } from '../../../packages/backup/src/move/tenant-parts.ts';
 import { cliInProcess } from '../../support/cli.ts';
 import { temporaryDirectory } from '../../support/files.ts';
-import { randomId } from '../../support/nodes.ts';
+import { formatSmall, randomId } from '../../support/nodes.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { createNotes } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
@@ -48,7 +48,7 @@ async function createCluster(name, settings, ...flags) {
     ...configOfFile(join(directory.path, name, `node-${n}.yaml`)),
     ...settings,
   }));
-  for (const config of configs) await formatNode(config);
+  for (const config of configs) await formatSmall(config);
   const nodes = await Promise.all(configs.map(start));
   const login = { token: () => read(`${name}/admin.token`).trim(), tls: { ca: () => read(`${name}/ca.pem`) } };
   const rows = async () => (await clusterStatus(endpoints, login)).replicas;

@@ -1,12 +1,21 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { protocolVersion } from '@kimberlite/base';
-import { formatNode, loadConfig, startNode } from '@kimberlite/node';
+import { loadConfig, startNode } from '@kimberlite/node';
 import { expect, it } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cliInProcess } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';
-import { clientOf, createLayout, createTable, planNode, planNodes, randomId, serve } from '../../support/nodes.ts';
+import {
+  clientOf,
+  createLayout,
+  createTable,
+  formatSmall,
+  planNode,
+  planNodes,
+  randomId,
+  serve,
+} from '../../support/nodes.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { until } from '../../support/wait.ts';
 
@@ -14,7 +23,7 @@ it('recover and member add find the other nodes from the configuration', async (
   const directory = directoryForTest();
   const layout = await createLayout(directory, 3, 1);
   const nodes = [0, 1, 2].map((replica) => planNode(layout, replica));
-  for (const { config } of nodes) await formatNode(config);
+  for (const { config } of nodes) await formatSmall(config);
   const running = await Promise.all(nodes.map((node) => serve(node)));
   await createTable(await clientOf(nodes));
   // A stopped dev cluster in the same directory, which other commands would dial.
@@ -41,7 +50,7 @@ it.each([1, 3])('one of %i nodes holds the protocol version until a reload lifts
   const { file } = nodes.at(-1);
   const free = readFileSync(file, 'utf8');
   writeFileSync(file, JSON.stringify({ ...JSON.parse(free), protocolVersionMax: protocolVersion - 1 }));
-  for (const { config } of nodes) await formatNode(config);
+  for (const { config } of nodes) await formatSmall(config);
   await Promise.all(nodes.slice(0, -1).map((node) => serve(node)));
   const rereadConfig = () => loadConfig({ file });
   const holder = await startNode({ config: rereadConfig().value.config, rereadConfig, journal: { write: () => {} } });
@@ -71,7 +80,7 @@ it.each([1, 3])('one of %i nodes holds the protocol version until a reload lifts
 it('a transfer to a node that is down changes no view', async () => {
   const directory = directoryForTest();
   const nodes = await planNodes(directory, 3);
-  for (const { config } of nodes) await formatNode(config);
+  for (const { config } of nodes) await formatSmall(config);
   await Promise.all(nodes.slice(0, 2).map((node) => serve(node)));
   const db = await clientOf(nodes.slice(0, 2));
   await db.createTenant({ tenantId: 1, name: 'one' });
@@ -84,7 +93,7 @@ it('a transfer to a node that is down changes no view', async () => {
 it("a node's warning cannot add a line to the status", async () => {
   const directory = directoryForTest();
   const [{ config, file, endpoint }] = await planNodes(directory, 1);
-  await formatNode(config);
+  await formatSmall(config);
   const node = await startNode({ config, rereadConfig: () => loadConfig({ file }), journal: { write: () => {} } });
   cleanUp(node.stop);
   await node.opened;

@@ -1,9 +1,9 @@
-import { formatNode, type NodeConfig, startNode } from '@kimberlite/node';
+import { type NodeConfig, startNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cliInProcess } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';
-import { clientOf, createLayout, createTable, planNode } from '../../support/nodes.ts';
+import { clientOf, createLayout, createTable, formatSmall, planNode } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 
 test('the primary moves to its preferred zone, a transfer holds it elsewhere, and status explains', async () => {
@@ -12,7 +12,7 @@ test('the primary moves to its preferred zone, a transfer holds it elsewhere, an
   const configs = planned.map(({ config }) => config);
   const nodes = await Promise.all(
     planned.map(async ({ config }, replica) => {
-      await formatNode(config);
+      await formatSmall(config);
       const rereadConfig = () =>
         ({ ok: true, value: { config: configs[replica] as NodeConfig, warnings: [] } }) as const;
       const node = await startNode({ config, rereadConfig, journal: { write: () => {} }, processMetrics: false });

@@ -1,11 +1,10 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Database } from '@kimberlite/client';
-import { formatNode } from '@kimberlite/node';
 import { expect, test, vi } from 'vitest';
 import { Fixtures, unpackDirectory } from '../../compat/release/fixtures.ts';
 import { releases } from '../../compat/release/releases.ts';
-import { createTable } from '../../support/nodes.ts';
+import { createTable, formatSmall } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 import { cliJson, filesHolding, planErasure } from './fixture.ts';
 
@@ -23,7 +22,7 @@ const checkpointsIn = (path: string) => readdirSync(path).filter((name) => name.
 /** Leaves the secret in the log, a checkpoint, an idempotency window, and an open and an abandoned session. */
 async function nodesWithSecret(count: number) {
   const nodes = await planErasure(count);
-  for (const id of nodes.ids) await formatNode(nodes.config(id));
+  for (const id of nodes.ids) await formatSmall(nodes.config(id));
   await Promise.all(nodes.ids.map(nodes.start));
   const [db, open, abandoned] = [await nodes.client(), await nodes.client(), await nodes.client()];
   await db.exec([create, { type: 'CreateTable', ...at, columns: { id: 'text' }, primaryKey: ['id'] }, insert]);

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { clusterStatus } from '@kimberlite/client';
-import { formatNode, formatSecrets } from '@kimberlite/node';
+import { formatSecrets } from '@kimberlite/node';
 import { clusterWarnings } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { directoryForTest } from '../../support/files.ts';
-import { clientOf, planNodes, serve } from '../../support/nodes.ts';
+import { clientOf, formatSmall, planNodes, serve } from '../../support/nodes.ts';
 
 const app = `
   import { action, defineFunctions, query, z } from 'kimberlite/functions';
@@ -28,7 +28,7 @@ test('a reload takes new secrets, and no call sees a value that breaks the modul
   writeFileSync(functions, app);
   write('1');
   const [planned] = await planNodes(directory, 1, { functions, secretsFile });
-  await formatNode(planned.config);
+  await formatSmall(planned.config);
   const log = [];
   const node = await serve(planned, (...line) => log.push(line));
   const db = await clientOf([planned]);

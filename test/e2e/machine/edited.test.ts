@@ -3,10 +3,10 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectMachine } from '@kimberlite/client/machine';
 import type { AnyMachine } from '@kimberlite/machine';
-import { formatNode, startNode } from '@kimberlite/node';
+import { startNode } from '@kimberlite/node';
 import { expect, onTestFinished, test } from 'vitest';
 import { clusterForTest } from '../../support/cluster.ts';
-import { type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
+import { formatSmall, type PlannedNode, planNodes, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 import { workspace, type Workspace } from '../backup/fixture.ts';
 import { machineEntry } from './modules.ts';
@@ -60,7 +60,7 @@ const running = (node: PlannedNode, machine: string): PlannedNode => ({ ...node,
 async function afterSales(space: Workspace, text = shop()) {
   const machine = module(space, 'first', text);
   const [node] = (await planNodes(space.path(), 1, { machine, checkpointInterval: '24' })) as [PlannedNode];
-  await formatNode(node.config);
+  await formatSmall(node.config);
   const served = await serve(node);
   const client = await open([node.endpoint]);
   for (let sale = 0; sale < 30; sale++) await client.call('buy', {});

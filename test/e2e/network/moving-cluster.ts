@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { formatNode, type RunningNode } from '@kimberlite/node';
+import { type RunningNode } from '@kimberlite/node';
 import { expect } from 'vitest';
 import { cliInProcess } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';
-import { createLayout, type PlannedNode, planNode, serve } from '../../support/nodes.ts';
+import { createLayout, formatSmall, type PlannedNode, planNode, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 
 /** Three nodes in this process. A move changes only the moved node's own configuration. */
@@ -52,7 +52,7 @@ export async function movingCluster() {
         canLose === 1 && replicas.every(({ health }: { health?: { contacts: [] } }) => health?.contacts.length >= 2)
       );
     });
-  await Promise.all(planned.map(({ config }) => formatNode(config)));
+  await Promise.all(planned.map(({ config }) => formatSmall(config)));
   await Promise.all(ids.map(start));
   await connected();
   return { directory, node, run, start, stop, move, recover, connected, log: (id: number) => logs[id]?.join('\n') };

@@ -1,10 +1,9 @@
-import { formatNode } from '@kimberlite/node';
 import { expect, it } from 'vitest';
 import { Network } from '../../../packages/drill/src/rig/network.ts';
 import { Path, TcpProxy } from '../../../packages/drill/src/rig/proxy.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { directoryForTest } from '../../support/files.ts';
-import { clientOf, createLayout, createTable, endpointAt, planNode, serve } from '../../support/nodes.ts';
+import { clientOf, createLayout, createTable, endpointAt, formatSmall, planNode, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 
 const ids = [0, 1, 2];
@@ -25,7 +24,7 @@ async function startCluster() {
       );
       const replicas = ports.map((port) => `127.0.0.1:${port}`);
       const planned = planNode(layout, id, { replicas, advertisedClient: endpoint, peerSecret: layout.clusterId });
-      await formatNode(planned.config);
+      await formatSmall(planned.config);
       return { planned, endpoint, answers };
     }),
   );

@@ -1,11 +1,10 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { ConnectOptions, Database } from '@kimberlite/client';
-import { formatNode } from '@kimberlite/node';
 import { cleanUp } from '../../support/cleanup.ts';
 import { startCli } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';
-import { clientOf, createLayout, endpointAt, planNode } from '../../support/nodes.ts';
+import { clientOf, createLayout, endpointAt, formatSmall, planNode } from '../../support/nodes.ts';
 import type { TestProcess } from '../../support/process.ts';
 import { startProxy } from '../../support/proxy.ts';
 import { until } from '../../support/wait.ts';
@@ -56,7 +55,7 @@ export async function startNodes(options: NodesOptions) {
       ...settings,
     }),
   );
-  await Promise.all(planned.map(({ config }) => formatNode(config)));
+  await Promise.all(planned.map(({ config }) => formatSmall(config)));
   const start = (id: number): TestProcess => startCli(['start', '--config', planned[id].file], { launcher });
   const get = (id: number, path: string): Promise<string> =>
     fetch(`http://127.0.0.1:${base + 20 + id}${path}`)
