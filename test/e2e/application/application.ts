@@ -2,7 +2,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
-import { repository } from '../../support/files.ts';
+import { installTarball, tarballs } from '../install/packed.ts';
 import { Project } from '../install/project.ts';
 import { install } from '../install/starter.ts';
 
@@ -16,21 +16,18 @@ export class Application {
   readonly path: string;
 
   private constructor(directory: string) {
-    const { version } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
     this.installation = new Project(join(directory, 'installation'));
-    this.tarball = join(this.installation.path, `kimberlite-${version}.tgz`);
+    this.tarball = join(this.installation.path, tarballs.full);
     this.bin = join(this.installation.path, 'node_modules/.bin/kimberlite');
     this.path = join(directory, 'invoices');
   }
 
-  /** Packs and installs the tarball, runs `kimberlite new`, and writes the application over the starter. */
+  /** Installs the tarball, runs `kimberlite new`, and writes the application over the starter. */
   static async create(directory: string): Promise<Application> {
     const app = new Application(directory);
     const { installation, path } = app;
     cleanUp(() => installation.stop());
-    const flags = ['--loglevel=error', '--offline', `--cache=${join(directory, 'cache')}`];
-    await installation.run('npm', 'pack', repository, ...flags);
-    await installation.run('npm', 'install', app.tarball, ...flags);
+    await installTarball(installation);
     await installation.run(app.bin, 'new', path);
     rmSync(join(path, 'server'), { recursive: true });
     cpSync(join(import.meta.dirname, 'invoices'), path, { recursive: true });

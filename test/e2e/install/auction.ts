@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { sample } from '../../../sim/test/sample.ts';
 import { Browser, requireBrowser } from '../../support/browser.ts';
-import { createCluster } from '../../support/cluster.ts';
+import { createCluster, formatHere } from '../../support/cluster.ts';
 import type { Project } from './project.ts';
 
 /** The web server of the examples. */
@@ -49,7 +49,7 @@ export function testAuction(project: Project, site: Site): void {
       requireBrowser({ skip });
       await build({ entryPoints: [join(source, 'auction.ts')], outdir: source });
       const settings = { machine, allowedOrigins: [site.origin()], logLevel: 'warn' };
-      const cluster = await createCluster({ bin, nodes, settings });
+      const cluster = await createCluster({ bin, format: formatHere, nodes, settings });
       onTestFinished(cluster.destroy);
       cluster.startAll();
       const browser = new Browser();

@@ -7,7 +7,7 @@ import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { Browser, requireBrowser, screenshot, trustFlag } from '../../support/browser.ts';
-import { createCluster } from '../../support/cluster.ts';
+import { createCluster, formatHere } from '../../support/cluster.ts';
 import { freePort } from '../../support/ports.ts';
 import { startProxy } from '../../support/proxy.ts';
 import { firstInconsistency, recordRenders } from './forum-renders.ts';
@@ -49,6 +49,7 @@ async function deploy(project: Project) {
   onTestFinished(mailLink.close);
   const cluster = await createCluster({
     bin,
+    format: formatHere,
     secure: true,
     settings: { functions, site, publicTenants: [tenantId], authSigningKey: 'credentials/signing-key.pem' },
     environment: () => ({ MAIL_URL: `http://127.0.0.1:${mailLink.address.port}/`, WEBHOOK_SECRET: secret }),

@@ -5,7 +5,7 @@ import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { Browser, requireBrowser, trustFlag } from '../../support/browser.ts';
-import { createCluster } from '../../support/cluster.ts';
+import { createCluster, formatHere } from '../../support/cluster.ts';
 import type { Site } from './auction.ts';
 import type { Project } from './project.ts';
 
@@ -24,7 +24,7 @@ export function testShop(project: Project, site: Site): void {
     requireBrowser({ skip });
     const settings = { functions: join(source, 'shop.ts'), allowedOrigins: [site.origin()], logLevel: 'warn' };
     const environment = () => ({ SHOP_HOLD_MS: '15000' });
-    const cluster = await createCluster({ bin, nodes: 5, secure: true, settings, environment });
+    const cluster = await createCluster({ bin, format: formatHere, nodes: 5, secure: true, settings, environment });
     onTestFinished(cluster.destroy);
     cluster.startAll();
     const credential = (name: string): string => join(cluster.directory, 'credentials', name);

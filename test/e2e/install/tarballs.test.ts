@@ -2,36 +2,26 @@ import { readdirSync, readFileSync, symlinkSync, unlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
 import { build } from 'esbuild';
-import { publint } from 'publint';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { upLine } from '../../support/dev.ts';
-import { repository, temporaryDirectory } from '../../support/files.ts';
+import { repository } from '../../support/files.ts';
 import { freeBasePort } from '../../support/ports.ts';
-import { testExamples } from './examples.ts';
-import { Project } from './project.ts';
-import { testStarter } from './starter.ts';
+import { installedProject } from './installed.ts';
+import { version } from './packed.ts';
+import type { Project } from './project.ts';
 
-// Packs both tarballs, installs each offline in an empty project, and uses it there.
+// Uses each tarball in an empty project.
 
-const packTimeoutMs = 600_000;
 /** Gzipped bytes of a minified browser bundle that only calls functions and follows queries. */
 const bundleBytesMax = 47_500;
-const directory = temporaryDirectory({ onDisk: true });
-const full = new Project(join(directory.path, 'full'));
-const sdkOnly = new Project(join(directory.path, 'sdk only'));
+const full = installedProject();
+const sdkOnly = installedProject('sdk only');
 const bin = join(full.path, 'node_modules/.bin/kimberlite');
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
-const { version } = JSON.parse(read('package.json')) as { version: string };
 const packages = [
-  { project: full, file: `kimberlite-${version}.tgz`, specifier: 'kimberlite/client', name: 'kimberlite' },
-  {
-    project: sdkOnly,
-    file: `kimberlite-client-${version}.tgz`,
-    specifier: '@kimberlite/client',
-    name: '@kimberlite/client',
-  },
+  { project: full, specifier: 'kimberlite/client', name: 'kimberlite' },
+  { project: sdkOnly, specifier: '@kimberlite/client', name: '@kimberlite/client' },
 ];
 let basePort: number;
 
@@ -42,41 +32,18 @@ function typeCheck(project: Project, files: readonly string[]): Promise<string> 
 }
 
 beforeAll(async () => {
-  const flags = ['--loglevel=error', '--offline', `--cache=${join(directory.path, 'cache')}`];
-  await Promise.all([
-    full.run('npm', 'pack', repository, ...flags),
-    sdkOnly.run(process.execPath, join(repository, 'packages/packaging/dist/main.js'), 'pack-client', ...flags),
-  ]);
-  await Promise.all(packages.map(({ project, file }) => project.run('npm', 'install', `./${file}`, ...flags)));
   basePort = await freeBasePort();
   await full.start(bin, 'dev', '--nodes', '1', '--base-port', String(basePort)).prints(upLine);
   await full.run(bin, 'exec', '{"type":"CreateTenant","tenantId":1,"name":"clinic"}');
-}, packTimeoutMs);
-
-afterAll(async () => {
-  await Promise.all([full.stop(), sdkOnly.stop()]);
-  directory.remove();
 });
 
-describe.each(packages)('$specifier', ({ project, file, specifier, name: packageName }) => {
-  const tarball = (): Uint8Array<ArrayBuffer> => new Uint8Array(readFileSync(join(project.path, file)));
+describe.each(packages)('$specifier', ({ project, specifier, name: packageName }) => {
   const application = read('test/e2e/browser/web-application/application.ts').replace('@kimberlite/client', specifier);
-
-  test('passes publint', async () => {
-    const { messages } = await publint({ pack: { tarball: tarball().buffer }, level: 'warning' });
-    expect(messages).toEqual([]);
-  });
 
   test('has a manifest that npm publishes for everyone', () => {
     const manifest = JSON.parse(readFileSync(join(project.path, 'node_modules', packageName, 'package.json'), 'utf8'));
     expect(manifest.private).toBeUndefined();
     if (packageName.startsWith('@')) expect(manifest.publishConfig).toEqual({ access: 'public' });
-  });
-
-  // It compiles every entry point in four modes, which takes minutes on a busy host.
-  test('passes arethetypeswrong in every resolution mode', { timeout: 600_000 }, async () => {
-    const result = await checkPackage(createPackageFromTarballData(tarball()));
-    expect(result.types === false ? 'no types' : result.problems).toEqual([]);
   });
 
   test('reaches a node, with the same classes through import and require', async () => {
@@ -312,10 +279,6 @@ describe('kimberlite/functions', () => {
     expect(await typeCheck(full, ['use-halves.mts', 'use-halves.cts'])).toBe('');
   });
 });
-
-describe('the examples', () => testExamples(full));
-
-describe('kimberlite new', () => testStarter(full));
 
 describe('the installed CLI', () => {
   test('reports the version of its package', async () => {
