@@ -1,38 +1,18 @@
-import { once } from 'node:events';
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { createKernelStateMachine } from '@kimberlite/adapter';
-import { connect, type Database } from '@kimberlite/client';
-import { createCodec, decodeOutcomes, type ServerMessage } from '@kimberlite/wire';
+import { decodeOutcomes } from '@kimberlite/wire';
 import { isCompact } from '@kimberlite/wire/client';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { WebSocket } from 'ws';
-import { cliInProcess, startCli } from '../../support/cli.ts';
-import { createCluster, type TestCluster } from '../../support/cluster.ts';
-import { temporaryDirectory } from '../../support/files.ts';
-import { until } from '../../support/wait.ts';
-import { readEntries } from '../golden/golden-text.ts';
-import { keyedTransfer, ticksOf, writeBank } from './bank.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { cliInProcess } from '../../support/cli.ts';
 import { currentBuild } from './build.ts';
-import { Fixtures, unpackDirectory } from './fixtures.ts';
+import { Fixtures } from './fixtures.ts';
 import { expectSameFrames, unwrap } from './frames.ts';
-import { runGeneratedCases } from './generated.ts';
-import { articles } from './library.ts';
-import { openedAtUs, recordedClock, releasedNode, start } from './released-node.ts';
+import { outcomesIn, recordedMessages, unpackedCopies } from './recorded.ts';
 import { releases } from './releases.ts';
 import { traceReplay } from './replay.ts';
-import { listServed } from './surface.ts';
-import { altered, bankTenantId, libraryTenantId, readChanges, readRows } from './workload.ts';
 
 // A failure here means that the code broke compatibility. Gate the change behind a protocol version; keep the fixtures.
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
-
-const codec = createCodec();
-const outcomesIn = (messages: readonly ServerMessage[]) =>
-  messages.flatMap((message) => (message.type === 'reply' && message.reply.type === 'outcome' ? message.reply : []));
-const statusFieldsIn = (messages: readonly ServerMessage[]) =>
-  messages.flatMap((message) => (message.type === 'status' ? [Object.keys(message.row).sort()] : [])).at(0);
 
 /** By protocol version. */
 const released: Readonly<Record<number, { commands: number; codes: number }>> = {
@@ -51,30 +31,8 @@ const withoutWording = (body: Uint8Array) =>
 describe.each(releases)('release $name', (release) => {
   const { protocol } = release;
   const fixtures = new Fixtures(release);
-  const { clusterId } = fixtures;
-  const scratch = temporaryDirectory();
-  const path = (...names: string[]): string => join(scratch.path, ...names);
-  beforeAll(() => {
-    for (const name of fixtures.copies) unpackDirectory(fixtures.text(`${name}.txt`), path(name));
-  });
-  afterAll(scratch.remove);
-
-  const frames = readEntries(fixtures.text('frames.txt'));
-  const sent = frames.flatMap(({ name, bytes }) => (name === 'client' ? unwrap(codec.decodeClientFrame(bytes)) : []));
-  const received = frames.flatMap(({ name, bytes }) =>
-    name === 'server' ? unwrap(codec.decodeServerFrame(bytes)) : [],
-  );
-
-  const functions = protocol >= 3 && { functions: writeBank(path('bank.mjs'), protocol) };
-  const createNode = (name: string, settings: Record<string, string> = {}): Promise<TestCluster> =>
-    createCluster({ nodes: 1, directory: path(name), settings, environment: recordedClock(fixtures) });
-
-  async function expectSameRows(db: Database): Promise<void> {
-    // From version 4, the timer whose mutation is missing goes on retrying.
-    const withoutRetries = (row: string): string =>
-      row.includes('"timer":"lost"') ? row.replace(/"(failures|lastPosition|lastRunAt|runs)":\d+/g, '$1') : row;
-    expect((await readRows(db, protocol)).map(withoutRetries)).toEqual(fixtures.lines('rows.txt').map(withoutRetries));
-  }
+  const path = unpackedCopies(fixtures);
+  const { sent, received } = recordedMessages(fixtures);
 
   test('the fixtures hold every command and rejection code of the release', () => {
     const distinct = (pattern: RegExp) =>
@@ -107,168 +65,11 @@ describe.each(releases)('release $name', (release) => {
     expect(hashes).toEqual(fixtures.lines('replay.txt'));
   });
 
-  test('limits, quotas and background work give the same replies and state hashes', () => {
-    expect(runGeneratedCases(currentBuild, protocol)).toEqual(readEntries(fixtures.text('generated.txt')));
-  });
-
   test.each(fixtures.copies)('the copy "%s" verifies with the same report', async (name) => {
     const { code, out } = await cliInProcess(['verify', path(name), ...fixtures.flagsFor(name), '--json']);
     expect({ code, report: JSON.parse(out) }).toMatchObject({
       code: 0,
       report: JSON.parse(fixtures.text(`${name}-verify.txt`)),
     });
-  });
-
-  describe('a node on the released data directory', () => {
-    // From version 6 the directory names its archives, which did not yet exist when the status was recorded.
-    const remembersArchives = protocol >= 6;
-    let node: TestCluster;
-    beforeAll(async () => {
-      node = await releasedNode(fixtures, 'directory.txt', { clusterId, ...functions });
-      await start(node);
-    });
-    afterAll(() => node?.destroy());
-
-    test.runIf(protocol >= 3)('runs the overdue calls of timers, and finishes the alteration', async () => {
-      await using db = await connect({ endpoints: node.endpoints });
-      for (const timer of ['overdue call', 'overdue cron'])
-        await until(`${timer} has run`, async () => (await ticksOf(db, 8, timer)) === 1);
-      const where = { timer: { prefix: 'overdue ' }, lastRunAt: { gte: openedAtUs(fixtures) } };
-      expect((await db.query({ tenantId: 8, table: '$timers', where, orderBy: ['timer'] })).rows).toMatchObject([
-        { state: 'done', runs: 1 },
-        { state: 'pending', runs: 1 },
-      ]);
-      const { rows, ...table } = altered;
-      const sum = async () => (await db.query({ ...table, aggregates: { sum: { sum: 'price' } } })).rows;
-      await expect.poll(sum, { timeout: 60_000 }).toEqual([{ sum: String(2 * rows) }]);
-      await expect(db.exec({ type: 'Insert', ...table, row: { id: -1, price: '-0.5' } })).rejects.toMatchObject({
-        code: 'CheckViolation',
-      });
-    });
-
-    test.runIf(protocol >= 4)('runs the overdue action, and repeats the one that was running', async () => {
-      await using db = await connect({ endpoints: node.endpoints });
-      await until(
-        'both have ended',
-        async () => (await db.query({ tenantId: 8, table: '$actions' })).rows.length === 0,
-      );
-      // Each attempt makes the same call, which takes effect once.
-      expect([await ticksOf(db, 8, 'overdue action'), await ticksOf(db, 8, 'running action')]).toEqual([1, 1]);
-    });
-
-    test('has the same rows and history, and accepts writes', async () => {
-      await using db = await connect({ endpoints: node.endpoints });
-      await expectSameRows(db);
-      expect(await readChanges(db, protocol)).toEqual(fixtures.lines('changes.txt'));
-      if (protocol >= 2) {
-        const fired = await db.tenant(8).subscribe('news', { from: 0 })[Symbol.asyncIterator]().next();
-        expect(fired.value, 'the overdue timer').toMatchObject({ message: { from: 'a timer' } });
-        const added = await db.exec({ type: 'Insert', tenantId: 7, table: 'jobs', row: { task: 'next' } });
-        expect(added.result, 'a deleted id is not generated again').toMatchObject({ row: { id: 5 } });
-      }
-      // This tenant exists only in the log after the last checkpoint.
-      await db.deleteTenant(8);
-    });
-
-    test.runIf(protocol >= 3)('replays a call by its key, and keeps to the constraints', async () => {
-      await using db = await connect({ endpoints: node.endpoints });
-      expect(await keyedTransfer(db, bankTenantId)).toMatchObject({ ok: true, result: 1 });
-      const bank = db.tenant(bankTenantId);
-      const api = bank.functions();
-      await expect(api.open({ id: 4, email: 'ZOË1@example.com' })).rejects.toMatchObject({ code: 'UniqueViolation' });
-      await expect(api.transfer({ from: 1, to: 2, amount: '1000' })).rejects.toMatchObject({ code: 'CheckViolation' });
-      expect(await api.transfer({ from: 1, to: 2, amount: '1' })).toMatchObject({ result: 3 });
-      await bank.table('accounts').delete({ id: 1 });
-      expect(await api.summary({})).toEqual({ total: '123456789012345678901235.5', entries: 0 });
-    });
-
-    test.runIf(protocol >= 4)('maintains the text index, and retries the failed action', async () => {
-      await using db = await connect({ endpoints: node.endpoints });
-      const table = db.tenant(libraryTenantId).table('articles');
-      const found = async (text: string) =>
-        (await table.query({ search: { index: 'words', text }, select: ['id'] })).rows;
-      await table.insertMany(articles(1000, 1).map((row) => ({ ...row, title: 'Keyed' })));
-      expect(await found('keyed')).toEqual(expect.arrayContaining([{ id: -1 }, { id: 1000 }]));
-      await table.deleteWhere({ id: { lt: 1000 } });
-      expect([await found('keyed'), await found('tea keyed')].flat()).not.toContainEqual({ id: -1 });
-      await db.exec({ type: 'RetryAction', tenantId: libraryTenantId, runId: 'failed' });
-      await until('the action has run', async () => (await ticksOf(db, libraryTenantId, 'failed')) === 1);
-    });
-
-    test.runIf(protocol >= 4)('has its released archive continued by the current archiver', async () => {
-      unpackDirectory(fixtures.text('archive.txt'), path('continued'));
-      const archiver = startCli(['backup', '--follow', path('continued'), ...node.flags]);
-      await archiver.prints('verified the base');
-      archiver.child.kill('SIGINT');
-      await archiver.ended;
-      const { code, out } = await cliInProcess(['verify', path('continued'), '--json']);
-      expect(code, out).toBe(0);
-      expect(JSON.parse(out).position).toBeGreaterThan(JSON.parse(fixtures.text('directory-verify.txt')).position);
-    });
-
-    test('sends a released client its original reply on a retry, and no status field that it would refuse', async () => {
-      const socket = new WebSocket(node.endpoints.join());
-      onTestFinished(() => socket.terminate());
-      const answers: ServerMessage[] = [];
-      socket.on('message', (data: Buffer) => answers.push(...unwrap(codec.decodeServerFrame(new Uint8Array(data)))));
-      await once(socket, 'open');
-      socket.send(codec.encodeClientFrame(sent.slice(0, 1), protocol));
-      const retry = sent.filter(({ type }) => type === 'request').slice(-1);
-      socket.send(codec.encodeClientFrame([...retry, { type: 'status' }], protocol));
-      await until('both are answered', () => outcomesIn(answers).length > 0 && statusFieldsIn(answers) !== undefined);
-      expect(answers[0]).toMatchObject({ type: 'welcome', protocolVersion: protocol });
-      expect(outcomesIn(answers)).toEqual(outcomesIn(received).slice(-1));
-      const fields = [...(statusFieldsIn(received) ?? []), ...(remembersArchives ? ['archives'] : [])];
-      expect(statusFieldsIn(answers)).toEqual(fields.sort());
-    });
-
-    test('serves every released route, JSON field and gauge', async () => {
-      await expect
-        .poll(async () => fixtures.missing('served.txt', await listServed(currentBuild, node, clusterId)), {
-          timeout: 30_000,
-        })
-        .toEqual(remembersArchives ? ['field kimberlite status backupWarning'] : []);
-    });
-
-    test('leaves a directory that verifies across the version change', async () => {
-      await node.signal(0, 'SIGTERM');
-      expect(await cliInProcess(['verify', join(node.directory, 'node-0')])).toMatchObject({ code: 0 });
-    });
-  });
-
-  test.each(fixtures.copies.slice(1))('the copy "%s" restores to the same rows', async (copy) => {
-    const name = `restored-${copy}`;
-    const node = await createNode(name);
-    onTestFinished(() => node.close());
-    rmSync(path(name, 'node-0'), { recursive: true });
-    expect(
-      await cliInProcess(['restore', path(copy), ...fixtures.flagsFor(copy), '--config', path(name, 'node-0.json')]),
-    ).toMatchObject({
-      code: 0,
-    });
-    await start(node);
-    await using db = await connect({ endpoints: node.endpoints });
-    await expectSameRows(db);
-  });
-
-  test('the export imports to the same rows and exports to the same commands', async () => {
-    const node = await createNode('imported', { ...functions });
-    onTestFinished(() => node.close());
-    await start(node);
-    const endpoints = ['--endpoints', node.endpoints.join()];
-    expect(await cliInProcess(['import', '-', ...endpoints], { stdin: fixtures.text('export.jsonl') })).toMatchObject({
-      code: 0,
-    });
-    await using db = await connect({ endpoints: node.endpoints });
-    const withoutVersion = (row: string): string => row.replace(/"\$version":\d+/, '');
-    // An export has no revocations, and its timers are scheduled again.
-    const isExported = (row: string): boolean => !/"(timer|revokedAt)":/.test(row);
-    const comparable = (rows: readonly string[]): string[] => rows.filter(isExported).map(withoutVersion);
-    expect(comparable(await readRows(db, protocol))).toEqual(comparable(fixtures.lines('rows.txt')));
-    // Each export has keys of its own for its timers.
-    const withoutKeys = (text: string): string => text.replace(/exported-timers:\w+/g, '');
-    expect(withoutKeys((await cliInProcess(['export', ...endpoints])).out)).toBe(
-      withoutKeys(fixtures.text('export.jsonl')),
-    );
   });
 });

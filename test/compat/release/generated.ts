@@ -1,5 +1,6 @@
-import { concatBytes, sha256Hasher } from '@kimberlite/base';
+import { concatBytes } from '@kimberlite/base';
 import type { Command } from '@kimberlite/kernel';
+import { nodeHasher } from '@kimberlite/node';
 import { type AppliedRequest, systemClient } from '@kimberlite/vsr';
 import { type Entry, show } from '../golden/golden-text.ts';
 import type { Build } from './build.ts';
@@ -420,7 +421,7 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
     const body = commands instanceof Uint8Array ? commands : wire.encodeCommands(commands as Command[]);
     op += 1;
     timestamp += 1000;
-    const request = { op, timestamp, client, session: 1, checksum: sha256Hasher(body), body, version };
+    const request = { op, timestamp, client, session: 1, checksum: nodeHasher(body), body, version };
     const caller = { role: 'write', tenantId: 1, tables: null, issuer: null, subject };
     const sender = subject && { sender: machine.describeSender?.({ ...request, caller } as never, version) };
     const applied = machine.apply(state, { ...request, ...sender } as AppliedRequest);
@@ -448,13 +449,13 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
   flush();
   const { reply, storedReply = reply } = apply(steps.slice(-1));
   const isUnfinished = version >= 3 && Boolean(machine.unfinished?.(state));
-  const unfinished = isUnfinished ? sha256Hasher(concatBytes([...machine.encode(state)])) : undefined;
+  const unfinished = isUnfinished ? nodeHasher(concatBytes([...machine.encode(state)])) : undefined;
   for (let work = machine.unfinished?.(state); work; work = machine.unfinished?.(state)) apply(work, systemClient);
   const stateHash = machine.stateHash(state);
   if (version === 1) return { says: show({ op, stateHash, reply: wire.decodeOutcomes(reply) }), bytes: reply };
   // From version 2 the wording of a rejection may change, because it is not stored.
   const [outcome] = unwrap(wire.decodeOutcomes(reply));
-  const [replies, checkpoint] = [stored, [...machine.encode(state)]].map((parts) => sha256Hasher(concatBytes(parts)));
+  const [replies, checkpoint] = [stored, [...machine.encode(state)]].map((parts) => nodeHasher(concatBytes(parts)));
   const last = outcome?.ok === false ? { code: outcome.error.code } : { result: outcome?.result };
   const root = version >= 4 ? rootOf(machine, state) : undefined;
   return {

@@ -1,6 +1,6 @@
 import type { KernelStateMachine } from '@kimberlite/adapter';
-import { sha256Hasher as hasher } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
+import { nodeHasher as hasher } from '@kimberlite/node';
 
 /**
  * The name of the root segment of a state that is wholly in memory. It depends on every byte of the catalog and the
