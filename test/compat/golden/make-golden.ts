@@ -33,7 +33,7 @@ import { seal, sealedOutcome } from '../../../packages/vsr/src/sessions/seals.ts
 import type { SessionEntry } from '../../../packages/vsr/src/sessions/state.ts';
 import { sizeOfOutcome } from '../../../packages/vsr/src/sessions/table.ts';
 import { clientMessage, peerHello, peerMessage, serverMessage } from '../../../packages/wire/test/arbitraries.ts';
-import { cli } from '../../support/cli.ts';
+import { bin, cli } from '../../support/cli.ts';
 import { createCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 import { until } from '../../support/wait.ts';
@@ -279,7 +279,8 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
   const functions = join(temporary.path, 'app.mjs');
   writeFileSync(functions, app);
   const settings = { checkpointInterval: 16, logLevel: 'warn', functions };
-  const cluster = await createCluster({ nodes: 1, directory: temporary.path, settings });
+  // With `bin`, the CLI formats the directory, which then has log files of the default size.
+  const cluster = await createCluster({ bin, nodes: 1, directory: temporary.path, settings });
   try {
     cluster.startAll();
     await cluster.converged();

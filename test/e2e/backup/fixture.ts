@@ -33,9 +33,9 @@ export async function metricOf({ admin }: PlannedNode, name: string): Promise<nu
 }
 
 /** A single node with the table `t` in tenant 1. */
-export async function singleNode(space: Workspace, settings: Record<string, string> = {}) {
+export async function singleNode(space: Workspace, settings: Record<string, string> = {}, format = formatSmall) {
   const [node] = (await planNodes(space.path(), 1, settings)) as [PlannedNode];
-  await formatSmall(node.config);
+  await format(node.config);
   const running = await serve(node);
   const db = await clientOf([node]);
   await db.createTenant({ tenantId: 1, name: 'one' });

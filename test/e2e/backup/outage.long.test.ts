@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { formatNode } from '@kimberlite/node';
 import { expect, test } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
@@ -14,7 +15,8 @@ test.skipIf(whyNoMounts() !== null)(
     const space = workspace();
     const disk = mounts.small('disk', 2048);
     const dataDir = join(disk, 'node');
-    const node = await singleNode(space, { dataDir, checkpointInterval: '32', failureTimeoutMs: '5000' });
+    // The amounts below assume log files of the default size.
+    const node = await singleNode(space, { dataDir, checkpointInterval: '32', failureTimeoutMs: '5000' }, formatNode);
     const archiver = followHere(space, node);
     await until('there is a base', () => archiver.saw('base'));
     await archiver.stop();
