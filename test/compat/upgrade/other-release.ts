@@ -1,18 +1,36 @@
+import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { ownVersions } from '@kimberlite/base';
-import { type Patch, patchedCopy } from '../../../sim/canaries/patched-copy.ts';
+import { applyPatch } from '../../../sim/canaries/patched-copy.ts';
+import { repository } from '../../support/files.ts';
+
+const cli = 'packages/cli';
 
 /**
  * Copies this build with another range of protocol versions, and returns its `kimberlite.js`. The copy is patched
- * because the shipped code has no switch for that.
+ * because the shipped code has no switch for that. It runs from the bundle, which starts faster than separate modules.
  */
 export function otherRelease(
   directory: string,
   versions: { readonly oldest: number; readonly newest: number },
 ): string {
-  const constant = (name: string, end: 'oldest' | 'newest'): Patch => ({
-    directory: 'packages/base',
-    find: `export const ${name} = ${ownVersions[end]};`,
-    replace: `export const ${name} = ${versions[end]};`,
-  });
-  return patchedCopy(directory, [constant('protocolVersion', 'newest'), constant('protocolVersionOldest', 'oldest')]);
+  for (const name of ['bin', 'dist/bundle', 'package.json'])
+    cpSync(join(repository, cli, name), join(directory, cli, name), { recursive: true });
+  for (const name of readdirSync(join(repository, 'packages')))
+    if (name !== 'cli') symlinkSync(join(repository, 'packages', name), join(directory, 'packages', name));
+
+  const bundle = join(directory, cli, 'dist/bundle');
+  const chunks = new Map(readdirSync(bundle).map((name) => [name, readFileSync(join(bundle, name), 'utf8')]));
+  const patch = (constant: string, end: 'oldest' | 'newest'): void => {
+    const [name, text] = applyPatch(chunks, {
+      directory: cli,
+      find: `var ${constant} = ${ownVersions[end]};`,
+      replace: `var ${constant} = ${versions[end]};`,
+    });
+    chunks.set(name, text);
+    writeFileSync(join(bundle, name), text);
+  };
+  patch('protocolVersion', 'newest');
+  patch('protocolVersionOldest', 'oldest');
+  return join(directory, cli, 'bin/kimberlite.js');
 }

@@ -1,5 +1,6 @@
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ownVersions } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
 import { type NodeStatus, waitFor } from '@kimberlite/drill';
@@ -19,6 +20,9 @@ const { oldest, newest: current } = ownVersions;
 const next = current + 1;
 const newerRange = `${oldest} to ${next}`;
 const skippingRange = `${next + 1} to ${next + 2}`;
+
+/** Without a pause, the load would take all cores for as long as the upgrade lasts. */
+const writerPauseMs = 20;
 
 const directory = temporaryDirectory();
 let cluster: TestCluster;
@@ -69,6 +73,7 @@ async function load(): Promise<{ readonly acknowledged: number[]; readonly stop:
     for (let id = first; !stopped; id += 4) {
       await table.insert({ id }, { timeoutMs: 60_000 });
       acknowledged.push(id);
+      await sleep(writerPauseMs);
     }
   };
   const writers = Promise.all([0, 1, 2, 3].map(writer));
