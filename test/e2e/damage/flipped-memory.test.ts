@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../../support/wait.ts';
 import { missing, rows, startTableCluster, type TableCluster, write } from '../disk/table-cluster.ts';
@@ -41,6 +42,7 @@ describe.skipIf(skipped !== null)(title, () => {
         const error = await write(fixture, id, value, { bytes: 100 });
         const row = await rows(fixture).get({ id });
         if (error !== null || row?.['value'] !== value) problems.push({ id, value, error, row });
+        await sleep(10);
       }
     };
     const clients = [1, 2, 3].map(client);
