@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { connect, type ConnectOptions, type Database } from '@kimberlite/client';
 import { ProcessCluster, type ProcessClusterOptions } from '@kimberlite/drill';
+import type { Geometry } from '@kimberlite/log';
 import { explainProblems, loadConfig } from '@kimberlite/node';
 import { cleanUp } from './cleanup.ts';
 import { bin } from './cli.ts';
@@ -22,10 +23,10 @@ export type TestCluster = ProcessCluster & {
 export type ClusterOptions = Partial<ProcessClusterOptions>;
 
 /** Does what `kimberlite format` does, without the cost of a process and of large log files. */
-export async function formatHere(file: string): Promise<void> {
+export async function formatHere(file: string, geometry?: Geometry): Promise<void> {
   const loaded = loadConfig({ file });
   if (!loaded.ok) throw new Error(explainProblems(loaded.error));
-  await formatSmall(loaded.value.config);
+  await formatSmall(loaded.value.config, geometry);
 }
 
 /** Formats a cluster of node processes, and starts none. */

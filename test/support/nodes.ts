@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type ConnectOptions, type Database } from '@kimberlite/client';
+import type { Geometry } from '@kimberlite/log';
 import {
   checkConfig,
   explainProblems,
@@ -70,8 +71,8 @@ export async function planNodes(directory: string, count: number, settings: Sett
 }
 
 /** Formats a node's data directory with small log files. */
-export function formatSmall(config: NodeConfig): Promise<void> {
-  useSmallLogFiles();
+export function formatSmall(config: NodeConfig, geometry?: Geometry): Promise<void> {
+  useSmallLogFiles(geometry);
   return formatNode(config);
 }
 

@@ -14,7 +14,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { hasher, StoredReplica, valueOf } from '../../../packages/kernel/test/catalog/stored-replica.ts';
 import { ContentDecoder, encodeContent, encodeSegmentedContent } from '../../../packages/vsr/src/checkpoint/content.ts';
 import { clientMessage, peerMessage, serverMessage } from '../../../packages/wire/test/arbitraries.ts';
-import { cli } from '../../support/cli.ts';
+import { cliInProcess } from '../../support/cli.ts';
 import { createCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 import { releases } from '../release/releases.ts';
@@ -128,7 +128,7 @@ describe.each(spoken)('version %i', (version) => {
     try {
       const data = join(temporary.path, 'node-0');
       restore(version, data);
-      const { code, out } = await cli(['verify', data, '--json']);
+      const { code, out } = await cliInProcess(['verify', data, '--json']);
       const { stateHash, stateHashOp, position } = JSON.parse(out) as Directory;
       expect({ code, stateHash, stateHashOp, position }, hint).toEqual({
         code: 0,

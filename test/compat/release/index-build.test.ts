@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { cli } from '../../support/cli.ts';
+import { cliInProcess } from '../../support/cli.ts';
 import { Fixtures } from './fixtures.ts';
 import { indexed, indexedRows, indexProgress, padding, rankOf } from './index-build.ts';
 import { releasedNode, start } from './released-node.ts';
@@ -11,7 +11,7 @@ test.each(releases.filter(({ protocol }) => protocol >= 5))(
     const fixtures = new Fixtures(release);
     const node = await releasedNode(fixtures, 'index-build.txt.br', { clusterId: fixtures.clusterId });
     onTestFinished(node.destroy);
-    const { out } = await cli(['verify', node.member(0).dataDir, '--json']);
+    const { out } = await cliInProcess(['verify', node.member(0).dataDir, '--json']);
     expect(JSON.parse(out)).toMatchObject(JSON.parse(fixtures.text('index-build-verify.txt')));
     await start(node);
     const db = await node.connect();

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Database } from '@kimberlite/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { cli, cliInProcess } from '../../support/cli.ts';
+import { cliInProcess } from '../../support/cli.ts';
 import type { TestCluster } from '../../support/cluster.ts';
 import { Fixtures } from './fixtures.ts';
 import { articles, keyedArticle } from './library.ts';
@@ -14,7 +14,7 @@ describe.each(releases.filter(({ protocol }) => protocol >= 4))('the moves that 
   const nodes = {} as Record<Side, TestCluster>;
   const clients = {} as Record<Side, Database>;
   const verify = async (side: Side) =>
-    JSON.parse((await cli(['verify', join(nodes[side].directory, 'node-0'), '--json'])).out);
+    JSON.parse((await cliInProcess(['verify', join(nodes[side].directory, 'node-0'), '--json'])).out);
 
   beforeAll(async () => {
     const open = async (side: Side): Promise<void> => {

@@ -5,7 +5,7 @@ import { clientId, clusterId, protocolVersion } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
 import { waitFor } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { cli } from '../../support/cli.ts';
+import { cliInProcess } from '../../support/cli.ts';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { freePorts } from '../../support/ports.ts';
 import { codec, RawClient } from '../../support/raw-client.ts';
@@ -146,7 +146,7 @@ describe('the cluster refuses a replica', () => {
     try {
       const dataDir = `${cluster.directory}/impostor-${randomBytes(4).toString('hex')}`;
       writeFileSync(cluster.member(2).config, JSON.stringify({ ...values, dataDir, ...changes }));
-      expect(await cli(['format', '--config', cluster.member(2).config])).toMatchObject({ code: 0 });
+      expect(await cliInProcess(['format', '--config', cluster.member(2).config])).toMatchObject({ code: 0 });
       cluster.start(2);
       const said = async (): Promise<true | undefined> => (text.test(cluster.logTail(2, 400)) ? true : undefined);
       await waitFor('the mistake to be logged', said, { timeoutMs: 30_000 }).catch((error: unknown) => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
-import { bin, cli } from '../../support/cli.ts';
+import { bin, cli, cliInProcess } from '../../support/cli.ts';
 import { type DevCluster, startDev, upLine } from '../../support/dev.ts';
 import { directoryForTest, repository, temporaryDirectory } from '../../support/files.ts';
 import { freeBasePort, freePort, portIsFree, portsOf } from '../../support/ports.ts';
@@ -55,7 +55,7 @@ async function expectDataAfterRestart(...flags: string[]): Promise<void> {
 }
 
 async function status(endpoints = endpoint): Promise<{ primary: number; replicas: { pid: number }[] }> {
-  return JSON.parse((await cli(['status', '--json', '--endpoints', endpoints])).out);
+  return JSON.parse((await cliInProcess(['status', '--json', '--endpoints', endpoints])).out);
 }
 
 const nodePids = async (endpoints?: string): Promise<number[]> =>

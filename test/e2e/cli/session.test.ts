@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { cli } from '../../support/cli.ts';
+import { cli, cliInProcess } from '../../support/cli.ts';
 import { type DevCluster, startDev } from '../../support/dev.ts';
 import { repository, temporaryDirectory } from '../../support/files.ts';
 import { freeBasePort } from '../../support/ports.ts';
@@ -23,7 +23,7 @@ afterAll(async () => {
   directory.remove();
 });
 
-const on = (...args: string[]) => cli([...args, '--endpoints', dev.endpoints, '--json']);
+const on = (...args: string[]) => cliInProcess([...args, '--endpoints', dev.endpoints, '--json']);
 const exec = async (commands: unknown) => {
   const { code, out } = await on('exec', JSON.stringify(commands));
   return { code, rows: JSON.parse(out) as Record<string, unknown>[] };
@@ -178,7 +178,7 @@ describe('the CLI', () => {
   it('verifies the directory of each running node to its state hash', async () => {
     const { replicas } = await status();
     for (const { replica, stateHash, stateHashOp } of replicas) {
-      const { code, out } = await cli(['verify', join(dev.directory, `node-${replica}`), '--json']);
+      const { code, out } = await cliInProcess(['verify', join(dev.directory, `node-${replica}`), '--json']);
       const verdict = { ok: true, running: true, stateHash, stateHashOp, commit: stateHashOp, problems: [] };
       expect(JSON.parse(out)).toMatchObject(verdict);
       expect(code).toBe(0);
@@ -189,19 +189,19 @@ describe('the CLI', () => {
     const node = join(dev.directory, 'node-0');
     const superblock = JSON.parse((await cli(['inspect', 'superblock', node, '--json'])).out) as object;
     expect(superblock).toMatchObject({ cluster: (await status()).cluster, replica: 0, checkpoint: 0 });
-    const wal = JSON.parse((await cli(['inspect', 'wal', node, '--json'])).out) as {
+    const wal = JSON.parse((await cliInProcess(['inspect', 'wal', node, '--json'])).out) as {
       rows: { op: number; state: string }[];
     };
     expect(wal.rows.map(({ op }) => op)).toEqual(wal.rows.map((_, i) => i + 1));
     expect(wal.rows.every(({ state }) => state === 'intact')).toBe(true);
     // Ops 1 and 2 are the upgrade to the newest protocol version and the client's registration.
-    const op = JSON.parse((await cli(['inspect', 'op', '3', node, '--json'])).out) as object;
+    const op = JSON.parse((await cliInProcess(['inspect', 'op', '3', node, '--json'])).out) as object;
     expect(op).toMatchObject({
       intact: true,
       requests: [{ commands: [{ type: 'CreateTenant', tenantId: 1 }, {}, {}] }],
     });
-    expect((await cli(['inspect', 'checkpoint', node])).out).toMatch(/No checkpoints/);
-    expect((await cli(['inspect', 'op', '999999', node])).code).toBe(1);
+    expect((await cliInProcess(['inspect', 'checkpoint', node])).out).toMatch(/No checkpoints/);
+    expect((await cliInProcess(['inspect', 'op', '999999', node])).code).toBe(1);
   });
 
   it('runs statements in the REPL', async () => {

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { waitFor } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { cli, startCli } from '../../support/cli.ts';
+import { cli, cliInProcess, startCli } from '../../support/cli.ts';
 import { createCluster, startCluster, type TestCluster } from '../../support/cluster.ts';
 import { upLine } from '../../support/dev.ts';
 import { freeBasePort } from '../../support/ports.ts';
@@ -31,7 +31,7 @@ beforeAll(async () => {
 }, 90_000);
 afterAll(() => cluster?.destroy());
 
-const on = (...args: string[]) => cli([...args, '--endpoints', cluster.endpoints.join(','), '--json']);
+const on = (...args: string[]) => cliInProcess([...args, '--endpoints', cluster.endpoints.join(','), '--json']);
 const dataDir = (replica: number): string => cluster.member(replica).dataDir;
 const configOf = (replica: number): string => cluster.member(replica).config;
 
@@ -100,14 +100,14 @@ test('recover replaces a lost data directory, and the new node counts towards th
   expect(await ids(cluster.endpoints)).toEqual(count(30));
   cluster.start(0);
   await cluster.converged();
-  const verified = await cli(['verify', dataDir(2), '--json']);
+  const verified = await cliInProcess(['verify', dataDir(2), '--json']);
   expect(JSON.parse(verified.out)).toMatchObject({ ok: true });
 });
 
 test('a reformatted directory with a used identity is refused, and its log names recover', async () => {
   await cluster.signal(2, 'SIGKILL');
   rmSync(dataDir(2), { recursive: true });
-  expect((await cli(['format', '--config', configOf(2), '--json'])).code).toBe(0);
+  expect((await cliInProcess(['format', '--config', configOf(2), '--json'])).code).toBe(0);
   cluster.start(2);
   await waitFor('its peers to refuse it', async () =>
     cluster.logTail(2).includes('kimberlite recover') ? true : undefined,
@@ -137,20 +137,20 @@ test('transfer moves the primary to the given replica, and does nothing if it is
 
 test('a backup of a running node restores to a new cluster that has all rows and accepts writes', async () => {
   const backup = join(cluster.directory, 'backup');
-  const made = await cli(['backup', dataDir(1), backup, '--json']);
+  const made = await cliInProcess(['backup', dataDir(1), backup, '--json']);
   expect(JSON.parse(made.out)).toMatchObject({ ok: true });
-  expect(JSON.parse((await cli(['verify', backup, '--json'])).out)).toMatchObject({ ok: true });
-  expect((await cli(['backup', dataDir(1), backup, '--json'])).code).toBe(1);
+  expect(JSON.parse((await cliInProcess(['verify', backup, '--json'])).out)).toMatchObject({ ok: true });
+  expect((await cliInProcess(['backup', dataDir(1), backup, '--json'])).code).toBe(1);
 
   // Back up a node that lost power and has not restarted.
   const stopped = join(cluster.directory, 'stopped');
   cpSync(backup, stopped, { recursive: true });
   cutOffWrite(stopped);
-  const looked = await cli(['verify', stopped, '--json']);
+  const looked = await cliInProcess(['verify', stopped, '--json']);
   expect(JSON.parse(looked.out)).toMatchObject({ ok: true, problems: [], unfinished: 3 });
   expect(looked.code).toBe(0);
   rmSync(backup, { recursive: true });
-  expect(JSON.parse((await cli(['backup', stopped, backup, '--json'])).out)).toMatchObject({ ok: true });
+  expect(JSON.parse((await cliInProcess(['backup', stopped, backup, '--json'])).out)).toMatchObject({ ok: true });
 
   // An interrupted backup has its checkpoints, but no log after them.
   const part = join(cluster.directory, 'part-of-a-backup');
@@ -162,7 +162,7 @@ test('a backup of a running node restores to a new cluster that has all rows and
   try {
     // Two empty nodes would outvote the restored one, so they must refuse each other.
     rmSync(join(elsewhere, 'node-0'), { recursive: true });
-    expect((await cli(['restore', backup, '--config', join(elsewhere, 'node-0.json')])).code).toBe(0);
+    expect((await cliInProcess(['restore', backup, '--config', join(elsewhere, 'node-0.json')])).code).toBe(0);
     other.startAll();
     await waitFor('the restored node to report the mismatch', async () =>
       other.logTail(0).includes('restore all from one backup') ? true : undefined,
@@ -173,8 +173,8 @@ test('a backup of a running node restores to a new cluster that has all rows and
     for (let replica = 0; replica < 3; replica++) {
       const config = join(elsewhere, `node-${replica}.json`);
       rmSync(join(elsewhere, `node-${replica}`), { recursive: true });
-      expect((await cli(['restore', part, '--config', config])).err).toContain('the copy is incomplete');
-      const restored = await cli(['restore', backup, '--config', config, '--json']);
+      expect((await cliInProcess(['restore', part, '--config', config])).err).toContain('the copy is incomplete');
+      const restored = await cliInProcess(['restore', backup, '--config', config, '--json']);
       const { ok, stateHash } = JSON.parse(restored.out) as { ok: boolean; stateHash: string };
       expect(ok).toBe(true);
       hashes.add(stateHash);
@@ -185,13 +185,15 @@ test('a backup of a running node restores to a new cluster that has all rows and
     expect(await ids(other.endpoints)).toEqual(count(32));
     await insert(other.endpoints, 32, 20);
     await other.converged();
-    expect(JSON.parse((await cli(['verify', join(elsewhere, 'node-0'), '--json'])).out)).toMatchObject({ ok: true });
+    expect(JSON.parse((await cliInProcess(['verify', join(elsewhere, 'node-0'), '--json'])).out)).toMatchObject({
+      ok: true,
+    });
 
     // A restore under the old cluster id would fork its history.
     const config = JSON.parse(readFileSync(configOf(0), 'utf8')) as Record<string, unknown>;
     const forged = join(cluster.directory, 'forged.json');
     writeFileSync(forged, JSON.stringify({ ...config, dataDir: join(cluster.directory, 'forged') }));
-    const refused = await cli(['restore', backup, '--config', forged, '--json']);
+    const refused = await cliInProcess(['restore', backup, '--config', forged, '--json']);
     expect(JSON.parse(refused.out)).toMatchObject({ ok: false, error: { code: 'SameCluster' } });
   } finally {
     await other.close();

@@ -1,10 +1,9 @@
-import { fileURLToPath } from 'node:url';
 import { type Database, KimberliteError } from '@kimberlite/client';
-import { cli } from '../../support/cli.ts';
-import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.ts';
+import { cliInProcess } from '../../support/cli.ts';
+import { type ClusterOptions, formatHere, startCluster, type TestCluster } from '../../support/cluster.ts';
 
-/** The shipped CLI, except that it formats small log files, so that a few megabytes span several segments. */
-const smallFiles = fileURLToPath(new URL('../../support/small-segments.mjs', import.meta.url));
+/** The smallest log file that holds the largest prepare, so that a few megabytes span several. */
+const geometry = { segmentBytes: 1_183_744, headerSlots: 256 };
 
 const tenantId = 1;
 
@@ -17,7 +16,7 @@ export interface TableCluster {
 }
 
 export async function startTableCluster(options: ClusterOptions = {}): Promise<TableCluster> {
-  const cluster = await startCluster({ bin: smallFiles, ...options });
+  const cluster = await startCluster({ format: (file) => formatHere(file, geometry), ...options });
   const db = await cluster.connect();
   await db.createTenant({ tenantId, name: 'tenant' });
   await db.tenant(tenantId).createTable('rows', {
@@ -62,7 +61,7 @@ export const diskRoom = async ({ cluster }: TableCluster, replica: number): Prom
 
 /** Returns the problems that `kimberlite verify` finds in a directory. */
 export async function problemsOf(directory: string): Promise<unknown> {
-  const { out, err } = await cli(['verify', directory, '--json']);
+  const { out, err } = await cliInProcess(['verify', directory, '--json']);
   const document: unknown = JSON.parse(out === '' ? JSON.stringify(err) : out);
   return typeof document === 'object' && document !== null && 'problems' in document ? document.problems : document;
 }

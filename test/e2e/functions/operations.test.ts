@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { StatusDocument } from '@kimberlite/tooling';
 import { expect, test } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
-import { cli } from '../../support/cli.ts';
+import { cli, cliInProcess } from '../../support/cli.ts';
 import { clusterForTest } from '../../support/cluster.ts';
 import { startDev } from '../../support/dev.ts';
 import { directoryForTest } from '../../support/files.ts';
@@ -62,7 +62,7 @@ test('three nodes outlast faulty handlers and modules, and report them', async (
   const failures = (name: string, among = replicas) =>
     logged(`"function":"${name}"`, among).filter(({ msg }) => msg !== 'a call was slow');
   const status = async (): Promise<StatusDocument> =>
-    JSON.parse((await cli(['status', '--json', ...cluster.flags])).out);
+    JSON.parse((await cliInProcess(['status', '--json', ...cluster.flags])).out);
   const hangUp = async (replica: number, result: string): Promise<void> => {
     const before = logged(result, [replica]).length;
     process.kill(cluster.pid(replica) ?? Number.NaN, 'SIGHUP');
@@ -93,7 +93,7 @@ test('three nodes outlast faulty handlers and modules, and report them', async (
 
   const logs = cluster.members.flatMap(({ logFile }) => ['--log', logFile]);
   const dump = join(cluster.directory, 'dump.json');
-  await cli(['sysdump', ...cluster.flags, ...logs, '-o', dump]);
+  await cliInProcess(['sysdump', ...cluster.flags, ...logs, '-o', dump]);
   expect(readFileSync(dump, 'utf8')).toContain('a function failed');
   expect(readFileSync(dump, 'utf8')).not.toMatch(/PLANTED|spin|label\.ts/);
 
@@ -102,7 +102,7 @@ test('three nodes outlast faulty handlers and modules, and report them', async (
   const [{ hash, previous }] = logged('reloaded the functions');
   const metrics = await fetch(`http://127.0.0.1:${cluster.member(0).admin}/metrics`);
   expect(await metrics.text()).toContain(`kimberlite_functions_module{hash="${hash}"} 1`);
-  const { out } = await cli(['status', ...cluster.flags]);
+  const { out } = await cliInProcess(['status', ...cluster.flags]);
   expect(out).toMatch(new RegExp(`^0 .* ${hash}$`, 'm'));
   expect(out).toContain(`Function modules differ: ${hash} on replica 0; ${previous} on replicas 1, 2.`);
   for (const replica of [1, 2]) await hangUp(replica, 'reloaded the functions');
@@ -132,7 +132,7 @@ test('a timer outlasts a module without its mutation, and the node warns meanwhi
   await deploy('query');
   await db.exec({ type: 'Schedule', tenantId: 1, timer: 'bell', afterMs: 1, call: { name: 'ring', input: '1' } });
   await until('the node logs the warning', () => cluster.log(0).includes('"code":"timers-retrying"'));
-  expect((await cli(['status', ...cluster.flags])).out).toMatch(
+  expect((await cliInProcess(['status', ...cluster.flags])).out).toMatch(
     /\(timers-retrying\): 1 timer waits .* "ring" of tenant 1/,
   );
   const metrics = async (): Promise<string> =>

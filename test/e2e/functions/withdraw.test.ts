@@ -6,7 +6,7 @@ import { awaitLoaded } from '../../../packages/cli/src/deploy/ask-nodes.ts';
 import { buildRelease } from '../../../packages/cli/src/deploy/build-release.ts';
 import { ReleaseStore } from '../../../packages/cli/src/deploy/release-store.ts';
 import { headOfDryRun } from '../../../packages/cli/src/deploy/withdraw-files.ts';
-import { cli, spawnCli } from '../../support/cli.ts';
+import { cli, cliInProcess, spawnCli } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';
 import { planNodes } from '../../support/nodes.ts';
 
@@ -16,7 +16,7 @@ test('files outlive their release until the edition or the operator withdraws th
   const directory = directoryForTest();
   const [module, site] = [join(directory, 'app.js'), join(directory, 'site')];
   const [{ file, endpoint }] = await planNodes(directory, 1, { deploys: 'allow' });
-  await cli(['format', '--config', file]);
+  await cliInProcess(['format', '--config', file]);
   let node = spawnCli(['start', '--config', file]);
   onTestFinished(() => node.kill());
   await node.prints('is up');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { cli } from '../../support/cli.ts';
+import { cliInProcess } from '../../support/cli.ts';
 import { clusterForTest } from '../../support/cluster.ts';
 
 const within = { timeout: 60_000, interval: 200 };
@@ -9,7 +9,7 @@ test('status, readiness and metrics follow quorum contact while connections stay
 }, async () => {
   const cluster = await clusterForTest();
   const check = async () => {
-    const { code, out } = await cli(['status', '--check', '--json', '--endpoints', cluster.endpoints.join()]);
+    const { code, out } = await cliInProcess(['status', '--check', '--json', '--endpoints', cluster.endpoints.join()]);
     return { ...JSON.parse(out), code };
   };
   await expect.poll(check, within).toMatchObject({ code: 0, canCommit: true, canLose: 1 });

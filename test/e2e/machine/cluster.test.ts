@@ -5,7 +5,7 @@ import { connect } from '@kimberlite/client';
 import { connectMachine, type MachineSubscription } from '@kimberlite/client/machine';
 import type { AnyMachine } from '@kimberlite/machine';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { cli, startCli } from '../../support/cli.ts';
+import { cli, cliInProcess, startCli } from '../../support/cli.ts';
 import { clusterForTest, createCluster, type TestCluster } from '../../support/cluster.ts';
 import { startDev } from '../../support/dev.ts';
 import { temporaryDirectory } from '../../support/files.ts';
@@ -130,7 +130,7 @@ test('an added node fetches the state and the messages, and continues alone', as
   };
   writeFileSync(config, JSON.stringify({ ...first, ...own }));
   const operate = async (...args: string[]): Promise<void> =>
-    expect(await cli([...args, '--endpoints', cluster.endpoints.join()])).toMatchObject({ code: 0 });
+    expect(await cliInProcess([...args, '--endpoints', cluster.endpoints.join()])).toMatchObject({ code: 0 });
   await operate('member', 'add', '--config', config);
   const node = startCli(['start', '--config', config]);
   await node.prints('is up');

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { defineTable } from '@kimberlite/client';
 import { connectFunctions } from '@kimberlite/client/functions';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { cli, startCli } from '../../support/cli.ts';
+import { cliInProcess, startCli } from '../../support/cli.ts';
 import { startCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 
@@ -41,7 +41,7 @@ afterAll(async () => {
 });
 
 async function run(cluster, ...args) {
-  const { code, out, err } = await cli([...args.map(String), '--endpoints', cluster.endpoints.join()]);
+  const { code, out, err } = await cliInProcess([...args.map(String), '--endpoints', cluster.endpoints.join()]);
   expect(code, err).toBe(0);
   return out;
 }

@@ -5,7 +5,7 @@ import { clusterStatus } from '@kimberlite/client';
 import { requestAction } from '@kimberlite/node';
 import { expect, it } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
-import { cli, startCli } from '../../support/cli.ts';
+import { cliInProcess, startCli } from '../../support/cli.ts';
 import { repository } from '../../support/files.ts';
 import { createTable, endpointAt } from '../../support/nodes.ts';
 import { startProcess } from '../../support/process.ts';
@@ -54,7 +54,7 @@ async function workAcrossKill(nodes: Nodes, ports: readonly number[], victim: nu
 }
 
 async function run(port: number, args: readonly string[], stdin = ''): Promise<string> {
-  const { code, out, err } = await cli([...args, '--endpoints', endpointAt(port)], { stdin });
+  const { code, out, err } = await cliInProcess([...args, '--endpoints', endpointAt(port)], { stdin });
   expect(code, `${args[0]}: ${out}${err}`).toBe(0);
   return out;
 }

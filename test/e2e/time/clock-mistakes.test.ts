@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect, type Database } from '@kimberlite/client';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Machines } from '../../../packages/drill/src/rig/machines.ts';
-import { cli } from '../../support/cli.ts';
+import { cliInProcess } from '../../support/cli.ts';
 import { createCluster, type TestCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 import { until } from '../../support/wait.ts';
@@ -54,7 +54,7 @@ async function expectReported(metric: string, text: string): Promise<void> {
     );
     await until('it is logged', () => cluster.logTail(replica, 1000).includes(text));
   }
-  expect((await cli(['status', '--endpoints', cluster.endpoints.join()])).out).toContain(text);
+  expect((await cliInProcess(['status', '--endpoints', cluster.endpoints.join()])).out).toContain(text);
 }
 
 /** Abandons a lock and takes it again: it must come free, and not before its TTL. Returns the new token. */
@@ -107,7 +107,7 @@ test('a lock expires across a failover', async () => {
 test('each restore of a backup from the future expires locks and has fresh positions', async () => {
   const backup = join(directory.path, 'backup');
   const source = join(directory.path, 'original', `node-${await cluster.primary()}`);
-  expect(await cli(['backup', source, backup])).toMatchObject({ code: 0 });
+  expect(await cliInProcess(['backup', source, backup])).toMatchObject({ code: 0 });
   let lost = (await rows().upsert({ id: 0 })).position;
   // The second cluster starts with two of its three nodes.
   for (const { name, nodes, started } of [
@@ -118,7 +118,7 @@ test('each restore of a backup from the future expires locks and has fresh posit
     cluster = await create(name, nodes);
     for (const { replica, config } of cluster.members.slice(0, started)) {
       rmSync(join(directory.path, name, `node-${replica}`), { recursive: true });
-      expect(await cli(['restore', backup, '--config', config])).toMatchObject({ code: 0 });
+      expect(await cliInProcess(['restore', backup, '--config', config])).toMatchObject({ code: 0 });
       cluster.start(replica);
     }
     db = await open();
