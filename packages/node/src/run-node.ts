@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { containApplication, watchdog } from '@kimberlite/app-runtime';
+import { errorMessage } from '@kimberlite/base/internal';
 import type { Logger } from '@kimberlite/host';
 import { decodeNatively } from '@kimberlite/node-base/checksums';
 import { StartError } from '@kimberlite/node-base/start-error';
@@ -166,7 +167,7 @@ function watchForStop(): { readonly requested: Promise<string>; readonly release
 
 /** Exits after an unexpected error, which may have left the state half changed. A restart rebuilds it from the log. */
 function exitWith(logger: Logger, error: unknown): never {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = errorMessage(error);
   logger.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
   process.exit(1);
 }

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
+import { errorMessage } from '@kimberlite/base/internal';
 import type { Functions } from '@kimberlite/functions';
 import type { HandlerOutput } from '../output/handler-output.ts';
 import { Executor } from './child/executor.ts';
@@ -80,7 +81,7 @@ export class ActionChild implements ActionProcess {
   constructor(load: Load, memoryBytes: number, events: ProcessEvents, output: HandlerOutput, env = process.env) {
     this.output = output;
     this.events = events;
-    const failed = (error: unknown): void => this.end(`could not start: ${(error as Error).message}`);
+    const failed = (error: unknown): void => this.end(`could not start: ${errorMessage(error)}`);
     try {
       // Limit the heap to half of the process's memory. With a larger one, garbage alone could pass the limit.
       const flags = [`--max-old-space-size=${Math.floor(memoryBytes / 2 / 1_048_576)}`, '--max-semi-space-size=8'];

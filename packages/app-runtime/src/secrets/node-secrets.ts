@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { errorMessage } from '@kimberlite/base/internal';
 import type { Logger } from '@kimberlite/host';
 import { StartError } from '@kimberlite/node-base/start-error';
 import { decodeTextFile } from '@kimberlite/node-base/text-file';
@@ -70,7 +71,7 @@ export class NodeSecrets {
     try {
       next = readSecrets(this.path);
     } catch (error) {
-      this.warn((error as Error).message, logger);
+      this.warn(errorMessage(error), logger);
       return null;
     }
     if (isDeepStrictEqual(next.values, previous.values)) {

@@ -1,3 +1,4 @@
+import { formatSize } from '@kimberlite/base/internal';
 import type { Host } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import { type BackupRecords, isPresent, type KnownArchive, type KnownArchiver } from '../storage/backup-records.ts';
@@ -17,7 +18,6 @@ const aloneMsMax = 300_000;
 /** How often the node tries to read the op that a stopped archiver needs next. */
 const probeEveryMs = 2000;
 
-const mebibytes = (bytes: number): number => Math.round(bytes / 1_048_576);
 const timeText = (atMs: number): string => new Date(atMs).toISOString().replace(/\.\d+/, '');
 
 /**
@@ -98,7 +98,8 @@ export class ArchiveWarnings {
 
   private heldText(): string {
     const { sizeBytes, bytesMax } = this.host().archiveHold;
-    return `${mebibytes(sizeBytes)} of at most ${mebibytes(bytesMax)} MiB of log`;
+    const size = formatSize(sizeBytes, { round: 'nearest', showsUnit: false });
+    return `${size} of at most ${formatSize(bytesMax, { round: 'nearest' })} of log`;
   }
 
   /**

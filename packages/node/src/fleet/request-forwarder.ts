@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { err, ok, type Result } from '@kimberlite/base';
+import { backoffMs, err, ok, type Result } from '@kimberlite/base';
 import { type Answer, errorAnswer, type ErrorReport } from '@kimberlite/node-base/answers';
 import type { NodeMetrics } from '../metrics/metrics.ts';
 import { nameEndpoints } from '../callers/endpoints-header.ts';
@@ -132,10 +132,11 @@ export class RequestForwarder {
 
   private async sendUntilServed(given: MovedRequest): Promise<Result<IncomingMessage, Failure>> {
     const deadlineMs = performance.now() + Math.min(given.timeoutMs, switchWait.totalMs);
-    for (let pauseMs: number = switchWait.firstMs; ; pauseMs = Math.min(2 * pauseMs, switchWait.longestMs)) {
+    for (let retries = 0; ; retries++) {
       const sent = await this.sendToAny(given);
       if (!sent.ok || sent.value.headers[forwardedHeader] === undefined) return sent;
       sent.value.resume();
+      const pauseMs = backoffMs(switchWait.firstMs, retries, { maxMs: switchWait.longestMs });
       if (performance.now() + pauseMs > deadlineMs) return err({ why: 'the move has not finished', mayHaveRun: false });
       await sleep(pauseMs);
     }

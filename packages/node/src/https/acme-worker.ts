@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Agent } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
+import { backoffMs } from '@kimberlite/base';
 import acme, { type Authorization, type Client, type Order } from 'acme-client';
 import { decodeTextFile } from '@kimberlite/node-base/text-file';
 import type { Pair } from './certificate-record.ts';
@@ -107,8 +108,8 @@ async function whyInvalid(client: Client, order: Order): Promise<string> {
 /** Waits while the CA works on the order. */
 async function settled(client: Client, start: Order): Promise<Order> {
   let order = start;
-  for (let waitMs: number = pollMs.first; ['pending', 'processing'].includes(order.status); waitMs *= 2) {
-    await sleep(Math.max(last.retryAfterMs, Math.min(waitMs, pollMs.max)));
+  for (let polls = 0; ['pending', 'processing'].includes(order.status); polls++) {
+    await sleep(Math.max(last.retryAfterMs, backoffMs(pollMs.first, polls, { maxMs: pollMs.max })));
     order = await client.getOrder(order);
   }
   if (order.status === 'invalid') throw new Error(await whyInvalid(client, order));

@@ -1,6 +1,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { isTypeScript, loadAs, type LoadedModule, loadModule, noteApplicationFile } from '@kimberlite/app-runtime';
+import { errorMessage } from '@kimberlite/base/internal';
 import type { AnyMachine } from '@kimberlite/machine';
 import { holdState, type Program, problemOfMachine, versionsOf } from '@kimberlite/machine/runtime';
 import { nodeHasher } from '@kimberlite/node-base/checksums';
@@ -16,8 +17,6 @@ export interface LoadedMachine extends Program, Pick<LoadedModule, 'warnings'> {
   readonly code: CodeVersions;
 }
 
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
 /**
  * Node.js imports a JavaScript module natively. Its hash omits its imports, to match the hashes in existing
  * `state-marks` files.
@@ -32,7 +31,7 @@ async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' 
     const exports = await loadAs('the machine', () => import(pathToFileURL(path).href));
     return { exports, hash: nodeHasher(readFileSync(path)).slice(0, 12) };
   } catch (error) {
-    throw new StartError(`the machine ${path} cannot be imported: ${messageOf(error)}`);
+    throw new StartError(`the machine ${path} cannot be imported: ${errorMessage(error)}`);
   }
 }
 
@@ -58,7 +57,7 @@ function checkInitial(program: Program, source: string): void {
     try {
       program.guard(() => holdState(each, each.initial()));
     } catch (error) {
-      throw new StartError(`initial fails in version ${each.version} of ${source}: ${messageOf(error)}`);
+      throw new StartError(`initial fails in version ${each.version} of ${source}: ${errorMessage(error)}`);
     }
   }
 }

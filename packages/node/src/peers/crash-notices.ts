@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
+import { backoffMs } from '@kimberlite/base';
 import { z } from 'zod';
 import type {
   CrashNotice,
@@ -135,7 +136,7 @@ export class CrashNotices {
       if (!isCurrent()) return;
       link.failures = wasOpen ? 0 : link.failures + 1;
       clearTimeout(link.redial);
-      const delayMs = Math.min(redialMs.max, redialMs.min * 2 ** link.failures);
+      const delayMs = backoffMs(redialMs.min, link.failures, { maxMs: redialMs.max });
       link.redial = setTimeout(() => this.dial(peer, link), delayMs).unref();
     };
     this.options.findTarget(peer, link.failures, (target) => {

@@ -1,4 +1,5 @@
 import { err, ok, replicaId, type Result } from '@kimberlite/base';
+import { errorMessage } from '@kimberlite/base/internal';
 import { WebSocketServer } from 'ws';
 import type { Upgrade } from '../network/websocket-upgrade.ts';
 import { isEncrypted } from '../security/node-tls.ts';
@@ -58,7 +59,7 @@ export class PeerQuestions {
       });
       return ok(JSON.parse(String(answer)));
     } catch (error) {
-      return err(error instanceof SyntaxError ? 'its answer is malformed' : (error as Error).message);
+      return err(error instanceof SyntaxError ? 'its answer is malformed' : errorMessage(error));
     } finally {
       clearTimeout(deadline);
       socket.terminate();

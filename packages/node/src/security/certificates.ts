@@ -2,6 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { clusterUri, err, ok } from '@kimberlite/base';
+import { errorMessage } from '@kimberlite/base/internal';
 import { hasName } from '@kimberlite/node-base/certificate-name';
 import type { NodeConfig } from '../config/config.ts';
 import { advertisedUrls } from '../network/node-addresses.ts';
@@ -185,7 +186,7 @@ export function certificateSource(config: NodeConfig): FileSource<Certificates> 
       const lost = loaded.uncoveredHosts.find((host) => previous?.uncoveredHosts.includes(host) === false);
       return lost === undefined ? ok(loaded) : err(`${tlsCert} is not valid for ${lost}; issue it with that host name`);
     } catch (error) {
-      return err(error instanceof Error ? error.message : String(error));
+      return err(errorMessage(error));
     }
   };
   return { name: 'TLS certificates', paths, parse };

@@ -1,3 +1,4 @@
+import { backoffMs } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
 import type { StatusRow, StatusWarning } from '@kimberlite/wire';
 import { z } from 'zod';
@@ -178,7 +179,7 @@ export class NodeWebhook {
       const poster = this.posters[count % this.posters.length];
       if (notice === undefined || poster === undefined) return this.standBy();
       const problem = await this.postFrom(poster, notice);
-      const retryAtMs = performance.now() + this.roundMs * Math.min(2 ** count, retryRoundsMax);
+      const retryAtMs = performance.now() + backoffMs(this.roundMs, count, { maxMs: this.roundMs * retryRoundsMax });
       this.failure = problem === null ? null : { problem, count: count + 1, retryAtMs };
       if (problem !== null) return;
       this.ledger.acknowledge(notice);

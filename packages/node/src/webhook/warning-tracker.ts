@@ -1,3 +1,4 @@
+import { backoffMs } from '@kimberlite/base';
 import type { Assessment, Finding } from './findings.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -66,7 +67,8 @@ export class WarningTracker {
     const isRolling = this.sinceRestartMs < delays.rolling * delayMs;
     const due = [...this.tracked].flatMap(([key, { finding, isPresent, presentMs, absentMs }]) => {
       const start = open.find((notice) => notice.key === key);
-      if (start !== undefined) return absentMs >= delayMs * Math.min(2 ** start.relapses, delays.endMax) ? start : [];
+      if (start !== undefined)
+        return absentMs >= backoffMs(delayMs, start.relapses, { maxMs: delayMs * delays.endMax }) ? start : [];
       const waitMs = isRolling && finding.severity !== 'critical' ? delays.postponedMax * delayMs : delayMs;
       if (!isPresent || presentMs < waitMs) return [];
       const end = this.ledger.latest(key);
