@@ -4,8 +4,8 @@ import { createAppliedEffects } from '../src/assembly/replica-effects.ts';
 
 const effects = [
   { type: 'TriggerAlert', alert: 'quota', message: 'nearly full' },
-  { type: 'StreamChange', change: 'expire', timestamp: 5_000_000, before: { expiresAt: 3_000_000 } },
-  { type: 'StreamChange', change: 'insert', timestamp: 5_000_000, before: null },
+  { type: 'WriteToLog', change: 'expire', timestamp: 5_000_000, before: { expiresAt: 3_000_000 } },
+  { type: 'WriteToLog', change: 'insert', timestamp: 5_000_000, before: null },
 ];
 
 function heardOf(how: { readonly primary: boolean; readonly isOld: boolean }): readonly unknown[] {

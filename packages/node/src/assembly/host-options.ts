@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Clock, HostOptions } from '@kimberlite/host';
-import type { Program } from '@kimberlite/machine/runtime';
+import type { MachineEffect, Program } from '@kimberlite/machine/runtime';
 import { nodeCrc32, nodeHasher } from '@kimberlite/node-base/checksums';
 import { defaultCacheBytes } from '@kimberlite/node-base/memory-limit';
 import { membersOf } from '@kimberlite/vsr';
@@ -26,7 +26,7 @@ export function hostOptionsOf(
   program: Program | null,
   inMemory: boolean,
   clock: Clock,
-): HostOptions<unknown> {
+): HostOptions<unknown, MachineEffect> {
   const { clusterId, replica, scrubSeconds, clientQueueBytes, failureTimeoutMs } = node.config;
   const archiveWarnings = new ArchiveWarnings(node.backups, () => node.host);
   const effects = createAppliedEffects(node.logger, node.metrics);

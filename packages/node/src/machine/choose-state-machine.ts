@@ -1,13 +1,18 @@
 import { createKernelStateMachine } from '@kimberlite/adapter';
 import { type FunctionRunner, withFunctions } from '@kimberlite/functions/runtime';
 import type { HostOptions } from '@kimberlite/host';
-import { type CustomOptions, createCustomStateMachine, type Program } from '@kimberlite/machine/runtime';
+import {
+  type CustomOptions,
+  createCustomStateMachine,
+  type MachineEffect,
+  type Program,
+} from '@kimberlite/machine/runtime';
 import { nodeDecodeText } from '@kimberlite/node-base/checksums';
 
 /** The node never looks into the state: it only hands it back to the state machine that made it. */
-type OpaqueStateMachine = HostOptions<unknown>['stateMachine'];
+type OpaqueStateMachine = HostOptions<unknown, MachineEffect>['stateMachine'];
 
-const opaque = <State>(machine: HostOptions<State>['stateMachine']): OpaqueStateMachine =>
+const opaque = <State>(machine: HostOptions<State, MachineEffect>['stateMachine']): OpaqueStateMachine =>
   machine as OpaqueStateMachine;
 
 /** The application's machine if there is one, and otherwise the table kernel with the runner's functions. */
