@@ -16,9 +16,14 @@ export interface ProcessOptions {
   readonly stdin?: string;
 }
 
-/** Leaves out the developer's own settings, and NODE_PATH, through which a child would find modules that users lack. */
+/**
+ * Leaves out the developer's own settings, and NODE_PATH, through which a child would find modules that users lack.
+ * `KIMBERLITE_NO_FAST_PATHS` stays, so that any test can run with it.
+ */
 const inherited = (): NodeJS.ProcessEnv =>
-  Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(KIMBERLITE_|NODE_PATH$)/.test(name)));
+  Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^(KIMBERLITE_(?!NO_FAST_PATHS$)|NODE_PATH$)/.test(name)),
+  );
 
 /** A child process and all of its output so far. */
 export class TestProcess {

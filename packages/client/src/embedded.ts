@@ -42,7 +42,6 @@ export type { Deliver, Delivery, DeliveryEnd, Sender } from './session/flights/d
 export type { Call } from './session/flights/flight.ts';
 export { Flights } from './session/flights/flights.ts';
 export { statusWith } from './status/status.ts';
-export { writeDirectly } from './transport/direct-write.ts';
 export { receiveSmallFrames, smallFrame } from './transport/small-frames.ts';
 export { type Driver, failure, type JsonCallReport };
 

@@ -57,4 +57,5 @@ export { rejection } from './session/rejection.ts';
 export { createRouter, type Router, type RouterInput, type RouterOutput } from './session/router.ts';
 export type { CallResult } from './session/session-types.ts';
 export { createWatchRouter, type WatchRouter } from './session/watch-router.ts';
+export { usesFastPaths } from './transport/fast-paths.ts';
 export { type ChangeWithTypes, type InternalWatchOptions, withTypes } from './watch/watch.ts';

@@ -159,7 +159,11 @@ function askToReload(child: ChildProcess): Promise<Reloaded | null> {
 }
 
 /** Variables that can apply to all nodes alike. */
-const forEveryNode: ReadonlySet<string> = new Set(['KIMBERLITE_LOG_LEVEL', 'KIMBERLITE_ALLOWED_ORIGINS']);
+const forEveryNode: ReadonlySet<string> = new Set([
+  'KIMBERLITE_LOG_LEVEL',
+  'KIMBERLITE_ALLOWED_ORIGINS',
+  'KIMBERLITE_NO_FAST_PATHS',
+]);
 
 /**
  * The environment of a node's process. It omits KIMBERLITE_ variables other than those in `forEveryNode`, because they

@@ -8,7 +8,7 @@ import { frameBytesMax, type Hasher, NameResolver, slowLookupMs, socketLookup } 
 import { WebSocket as NodeSocket } from 'ws';
 import { BackupReads } from '../session/backup-reads.ts';
 import { AuthoritySource, parseAuthorities } from './authority-source.ts';
-import { writeDirectly } from './direct-write.ts';
+import { usesFastPaths } from './fast-paths.ts';
 import { paceTlsDials } from './paced-dials.ts';
 import { SilentAddresses } from './silent-addresses.ts';
 import { receiveSmallFrames, smallFrame } from './small-frames.ts';
@@ -31,12 +31,6 @@ function refusalOf(statusCode: number | undefined, text: string): string {
 
 /** Bytes up to which copying a payload after its header costs less than writing the two separately. */
 const copiedBytesMax = 4_000;
-
-function sendSmall(stream: Duplex, payload: Uint8Array): void {
-  const frame = smallFrame(payload, true);
-  const written = writeDirectly(stream, frame);
-  if (written < frame.length) stream.write(written === 0 ? frame : frame.subarray(written));
-}
 
 function createResolver(): NameResolver {
   let hasWarned = false;
@@ -94,8 +88,9 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
       generateMask: (mask) => mask.fill(0),
     });
     let reason = 'the connection was closed';
+    /** The stream to which small frames are written without ws. */
     let stream: Duplex | undefined;
-    socket.once('upgrade', (response) => (stream = response.socket));
+    if (usesFastPaths) socket.once('upgrade', (response) => (stream = response.socket));
     socket.on('open', () => {
       receiveSmallFrames(socket);
       lostTrust.opened(endpoint);
@@ -125,7 +120,8 @@ export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<s
         if (address !== undefined) silent.asked(address);
         // Without compression ws queues nothing itself, so a direct write keeps its place among the frames that ws
         // writes.
-        if (stream && frame.length <= copiedBytesMax && socket.readyState === NodeSocket.OPEN) sendSmall(stream, frame);
+        if (stream && frame.length <= copiedBytesMax && socket.readyState === NodeSocket.OPEN)
+          stream.write(smallFrame(frame, true));
         else socket.send(frame);
       },
       unsentBytes: () => socket.bufferedAmount,

@@ -1,3 +1,5 @@
+import { usesFastPaths } from './fast-paths.ts';
+
 // Most messages are one small binary WebSocket frame (RFC 6455, 5.2) that arrives in one read. Writing and reading
 // those here avoids the streams and intermediate buffers of ws, which handles everything else.
 
@@ -69,7 +71,7 @@ interface OpenWebSocket {
 export function receiveSmallFrames(socket: OpenWebSocket): void {
   const receiver = (socket as { readonly _receiver?: Receiver | null })._receiver;
   const isMasked = receiver?._isServer;
-  if (!receiver || isMasked === undefined) return;
+  if (!usesFastPaths || !receiver || isMasked === undefined) return;
   const parse = receiver.write;
   receiver.write = (chunk) => {
     const mayBypass =

@@ -2,10 +2,12 @@ import { execFile } from 'node:child_process';
 
 /**
  * The environment without Kimberlite's variables. Nodes are configured by files only, because a variable meant for one
- * node would apply to all of them.
+ * node would apply to all of them. `KIMBERLITE_NO_FAST_PATHS` stays, because it is meant for every process.
  */
 export function nodeEnvironment(): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('KIMBERLITE_')));
+  return Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^KIMBERLITE_(?!NO_FAST_PATHS$)/.test(name)),
+  );
 }
 
 /**

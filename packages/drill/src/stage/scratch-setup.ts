@@ -18,7 +18,7 @@ export const whyNoApplication = (scenario: string): string | null => unsuited[sc
 
 /** The only variables that an application gets from the shell, which may hold the secrets of production. */
 const inherited =
-  /^(PATH|TZ|LANG|LC_\w+|TMPDIR|TE?MP|SystemRoot|(DY)?LD_LIBRARY_PATH|NODE_(EXTRA_CA_CERTS|COMPILE_CACHE))$/i;
+  /^(PATH|TZ|LANG|LC_\w+|TMPDIR|TE?MP|SystemRoot|(DY)?LD_LIBRARY_PATH|NODE_(EXTRA_CA_CERTS|COMPILE_CACHE)|KIMBERLITE_NO_FAST_PATHS)$/i;
 
 /** Where the preload notes what each started action did. */
 export const runsDirectory = (directory: string): string => join(directory, 'repeats');

@@ -90,6 +90,7 @@ const otherVariables = new Set([
   'KIMBERLITE_TOKEN',
   'KIMBERLITE_TOKEN_FILE',
   'KIMBERLITE_CA',
+  'KIMBERLITE_NO_FAST_PATHS',
 ]);
 
 /**

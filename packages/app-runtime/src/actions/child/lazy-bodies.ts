@@ -1,3 +1,4 @@
+import { usesFastPaths } from '@kimberlite/client/internal';
 import { allowRequestStandIns } from './lazy-request.ts';
 import { deferResponseStreams, deferStreamsNow } from './lazy-response.ts';
 import { hasPrivateState } from './stand-ins.ts';
@@ -51,7 +52,7 @@ function withholdingDispatcher(load: () => void): void {
  * process that runs actions and routes, before the application loads.
  */
 export function installLazyBodies(): void {
-  if (!('Response' in globalThis)) return;
+  if (!usesFastPaths || !('Response' in globalThis)) return;
   if (process.version.startsWith('v20.')) return deferResponseStreams();
   withholdingDispatcher(() => {
     if (!hasPrivateState()) return deferStreamsNow();

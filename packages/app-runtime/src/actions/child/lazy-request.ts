@@ -1,3 +1,4 @@
+import { usesFastPaths } from '@kimberlite/client/internal';
 import type { RouteRequest } from '../protocol/messages.ts';
 import { allowStandIns, type Answer } from './stand-ins.ts';
 
@@ -35,7 +36,7 @@ export class RequestSource {
   request(): Request {
     // Use this stand-in only if the application has not replaced the global `Request`, whose own class it would expect.
     if (allowed?.Request === this.Class) return allowed.create(this);
-    if (prototype === undefined) prototype = lazyPrototype();
+    if (prototype === undefined) prototype = usesFastPaths ? lazyPrototype() : null;
     return prototype === null ? this.real() : standIn(prototype, this);
   }
 

@@ -1,5 +1,6 @@
 import { IncomingMessage, type Server, ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
+import { usesFastPaths } from '@kimberlite/client/internal';
 import { firstByteTimeoutMs, openingTimeoutMs, transferTimeoutMs } from '../socket-limits.ts';
 import type { InputAccount, InputScheduler, Step } from './input-scheduler.ts';
 import { blankLine, readSimpleHead, SimpleRequest } from './simple-request.ts';
@@ -119,9 +120,10 @@ class Connection implements Iterator<Step, void> {
   private isAfterBlankLine = false;
   /**
    * The bytes until the start of the next request. Once only Node's parser knows where requests begin, this stays
-   * negative, so that a part of a body is never mistaken for a simple request.
+   * negative, so that a part of a body is never mistaken for a simple request. Without the fast paths, it is negative
+   * from the start.
    */
-  private owedBytes = 0;
+  private owedBytes = usesFastPaths ? 0 : -1;
   /**
    * Whether Node's server has answered a request on this connection. Simple requests may bypass it only after that,
    * when it has replaced the deadline for headers with the one for idleness.
