@@ -49,13 +49,13 @@ const workspace = (fromBuild: boolean) => ({
   },
 });
 
-const propertySeed = `${root}/test/support/property-seed.ts`;
+const setupFiles = [`${root}/test/support/property-seed.ts`, `${root}/test/support/compile-cache.ts`];
 
 /** Loading the packages takes longer than most files' tests, so files share a process while they leave it clean. */
 const shared = {
   isolate: false,
   pool: sharedPool,
-  setupFiles: [propertySeed, `${root}/test/support/runner/report-clean.ts`],
+  setupFiles: [...setupFiles, `${root}/test/support/runner/report-clean.ts`],
 };
 
 const reporters = [
@@ -78,7 +78,7 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
     test: {
       name,
       pool: measuredPool,
-      setupFiles: [propertySeed],
+      setupFiles,
       testTimeout: 120_000,
       hookTimeout: 60_000,
       // A busy machine can exceed the default of one second.

@@ -24,6 +24,7 @@ jobs:
           - part: clusters
           - part: tools
           - part: first-day
+          - part: no-fast-paths
           - part: oldest-node
     container:
       image: node:24-bookworm

@@ -24,9 +24,11 @@ export interface Part {
 }
 
 const patterns = {
-  core: /^packages\/(base|language|kernel|vsr|log|host)\/test\/.*(?<!\.slow|\.mock|\.alone)\.test\.ts$/,
+  core: /^packages\/(base|language|kernel|adapter|vsr|log|host)\/test\/.*(?<!\.slow|\.mock|\.alone)\.test\.ts$/,
   smoke: /^test\/e2e\/(smoke\/.*|sim\/campaign\.test\.ts)$/,
   tools: /^test\/e2e\/(browser|cli|drills|health|install|kubernetes|react|sim)\//,
+  // These use the fast paths, and must pass without them too.
+  bypassed: /^test\/e2e\/(smoke\/|http\/(?!fast-paths|bursts))/,
   // Containment relies on Node's internals.
   containment: /^test\/e2e\/functions\/(containment|late-code|lazy-bodies|out-of-memory|watched-entry)[.-]/,
   long: /\.long\.test\.ts$/,
@@ -64,6 +66,7 @@ const staticChecks = [
 function ciParts(files: readonly string[]): Part[] {
   const testsOf = (group: Group): Step => tests(files.filter((path) => groupOf(path) === group));
   const smoke = files.filter((path) => patterns.smoke.test(path));
+  const bypassed = files.filter((path) => patterns.bypassed.test(path) && groupOf(path) !== 'release');
   const containment = files.filter((path) => patterns.containment.test(path) && groupOf(path) === 'clusters');
   return [
     { name: 'quick', stage: 'test', steps: [...staticChecks, testsOf('quick')] },
@@ -71,6 +74,7 @@ function ciParts(files: readonly string[]): Part[] {
     { name: 'clusters', stage: 'ci', steps: [testsOf('clusters')] },
     { name: 'tools', stage: 'ci', steps: [testsOf('tools')] },
     { name: 'first-day', stage: 'ci', steps: [testsOf('hosts')] },
+    { name: 'no-fast-paths', stage: 'ci', env: { KIMBERLITE_NO_FAST_PATHS: '1' }, steps: [tests(bypassed)] },
     { name: 'oldest-node', stage: 'ci', node: 20, steps: [tests([...smoke, ...containment])] },
   ];
 }

@@ -97,7 +97,7 @@ export async function runPart(part: Part): Promise<Total> {
   const env = {
     ...inherited,
     // The record has one time for each file, which is that of its usual run.
-    ...(part.node === undefined && part.stage !== 'release' && { TEST_UPDATE_TIMES }),
+    ...(part.node === undefined && part.env === undefined && part.stage !== 'release' && { TEST_UPDATE_TIMES }),
     ...part.env,
     PATH: `${directory}${delimiter}${process.env['PATH']}`,
   };
