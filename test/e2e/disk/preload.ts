@@ -63,6 +63,8 @@ export function whyNoPreload(): string | null {
     new Preload().remove();
     return null;
   } catch (error) {
+    // CI installs the compiler, and must not skip these tests.
+    if (process.env['CI']) throw error;
     return `no library can be compiled: ${error instanceof Error ? error.message.split('\n')[0] : String(error)}`;
   }
 }

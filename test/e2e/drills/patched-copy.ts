@@ -15,8 +15,8 @@ export const shippedBin: string = findShippedBin();
 export const readsAtOnce: readonly Patch[] = [
   ...readsWithoutRound,
   host(
-    'this.queries.push(queryOf(client, message.query, this.access.holderOf(connection)));\n                return this.scheduleFlush();',
-    'this.queries.push(queryOf(client, message.query, this.access.holderOf(connection)));\n                return this.flush();',
+    '?? this.access.holderOf(connection)));\n                return this.responses.scheduleFlush();',
+    '?? this.access.holderOf(connection)));\n                return this.flush();',
   ),
 ];
 

@@ -1,6 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll } from 'vitest';
+import { sample } from '../../../sim/test/sample.ts';
 import { type Site, testAuction } from './auction.ts';
 import { testForum } from './forum.ts';
 import { projectWithExamples } from './installed.ts';
@@ -20,4 +21,4 @@ afterAll(() => void server.close());
 
 testForum(project);
 testShop(project, site);
-testAuction(project, site);
+testAuction(project, site, sample([3, 5], 1));

@@ -112,8 +112,16 @@ function releaseParts(files: readonly string[]): Part[] {
   const ordinary = files.filter((path) => !['release', 'hosts'].includes(groupOf(path)));
   const sampled = ordinary.filter((path) => /TEST_ALL_CASES|\/sample\.ts'/.test(readText(path)));
   // Without a rate, the load saturates two cores.
+  // `--all` skips `power-cut` where it cannot mount, but naming it makes that a failure.
   const drills = (nodes: number, rate: number): Part =>
-    release(`drills-${nodes}`, kimberlite('drill', '--all', '--rounds=1', `--nodes=${nodes}`, `--rate=${rate}`));
+    release(
+      `drills-${nodes}`,
+      ...['--all', 'power-cut'].map((which) =>
+        kimberlite('drill', which, '--rounds=1', `--nodes=${nodes}`, `--rate=${rate}`),
+      ),
+    );
+  // Packing leaves copies of the packages, which the tests of later parts would load.
+  const removeCopies = command('removing the packed copies', 'rm', '-rf', 'dist/node_modules');
   return [
     ...longParts(files),
     drills(3, 500),
@@ -128,7 +136,7 @@ function releaseParts(files: readonly string[]): Part[] {
     ...Array.from({ length: canaryParts }, (_, index) =>
       release(`canaries-${index + 1}`, { type: 'canaries', index, of: canaryParts }),
     ),
-    release('install', script('pack:release'), script('check:git-install')),
+    release('install', script('pack:release'), removeCopies, script('check:git-install')),
   ];
 }
 

@@ -53,6 +53,7 @@ export function runTests(files: readonly string[], flags: readonly string[], env
     if (total.failed > 0) return total;
     // An unhandled rejection or a crash of the runner shows only in the exit code.
     if (!hasSucceeded) return sum(total, failure('Vitest'));
+    if (files.length > 0 && total.passed === 0) return sum(total, failure('finding a test that is not skipped'));
     const ran = new Set(report.testResults?.map(({ name }) => relative(root, name).replaceAll('\\', '/')));
     const missing = files.filter((file) => !ran.has(file));
     return missing.length === 0 ? total : sum(total, failure(`running ${missing.join(', ')}`));
