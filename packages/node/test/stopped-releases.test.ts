@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { directoryForTest } from '../../../test/support/files.ts';
 
-const built = (path: string): string => JSON.stringify(new URL(`../dist/${path}.js`, import.meta.url));
+const built = (path: string): string => JSON.stringify(new URL(`../../app-runtime/dist/${path}.js`, import.meta.url));
 
 const prelude = `
 import { createHook } from 'node:async_hooks';

@@ -8,8 +8,8 @@ import { until } from '../../support/wait.ts';
 
 // Moves between clusters whose data cannot grow.
 
-/** Enough for small checkpoints, but less than the reserve. */
-const littleBytes = 2 ** 24;
+/** Enough for small checkpoints, but less than the reserve of a node with small log files. */
+const littleBytes = 2 ** 22;
 const full = new Set();
 let [a, b] = [];
 
