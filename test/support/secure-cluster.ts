@@ -28,7 +28,7 @@ export class SecureCluster {
   /** Every node's log lines. */
   log = [];
 
-  static async format(count) {
+  static async format(count, geometry) {
     const cluster = new SecureCluster();
     cluster.replicas = Array.from({ length: count }, (_, replica) => replica);
     cluster.basePort = await freeBasePort(count);
@@ -38,13 +38,13 @@ export class SecureCluster {
     cluster.write('auth-keys.pem', cluster.signingKey.publicKey);
     for (const replica of cluster.replicas) {
       cluster.install(replica, await cluster.issue());
-      await formatSmall(cluster.config(replica, null));
+      await formatSmall(cluster.config(replica, null), geometry);
     }
     return cluster;
   }
 
-  static async start(count, settings = {}) {
-    const cluster = await SecureCluster.format(count);
+  static async start(count, settings = {}, geometry) {
+    const cluster = await SecureCluster.format(count, geometry);
     for (const replica of cluster.replicas) await cluster.restart(replica, settings);
     await cluster.settled();
     return cluster;

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import { defaultGeometry } from '@kimberlite/log';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { cliInProcess } from '../../support/cli.ts';
 import { randomId } from '../../support/nodes.ts';
@@ -8,8 +9,9 @@ import { until } from '../../support/wait.ts';
 
 // Moves between clusters whose data cannot grow.
 
-/** Enough for small checkpoints, but less than the reserve of a node with small log files. */
-const littleBytes = 2 ** 22;
+/** Enough for small checkpoints, but less than the reserve for log files of the default size. */
+const littleBytes = 2 ** 24;
+const geometry = { ...defaultGeometry };
 const full = new Set();
 let [a, b] = [];
 
@@ -22,8 +24,8 @@ beforeAll(async () => {
     }),
   );
   syncBuiltinESMExports();
-  a = await SecureCluster.start(1);
-  b = await SecureCluster.format(1);
+  a = await SecureCluster.start(1, {}, geometry);
+  b = await SecureCluster.format(1, geometry);
   Object.assign(b, { authority: a.authority, ca: a.ca, signingKey: a.signingKey });
   b.write('ca.pem', a.ca);
   b.write('auth-keys.pem', a.signingKey.publicKey);
