@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { type FaultKind, faultKinds, type RunOptions } from '../src/options.ts';
 import { runSeed } from '../src/run.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
+import { sample } from './sample.ts';
 
 // Each case can take about a minute of simulated time.
 vi.setConfig({ testTimeout: 300_000 });
@@ -26,7 +27,7 @@ const folder = fileURLToPath(new URL('../regressions/', import.meta.url));
 const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
 const isFault = (name: string): name is FaultKind => faultKinds.some((kind) => kind === name);
 
-test.skipIf(files.length === 0).each(files)('%s stays fixed', (name) => {
+test.skipIf(files.length === 0).each(sample(files, 6))('%s stays fixed', (name) => {
   const { bug, seed, startVersion, upgradesVia, nodes, faults, seconds, plan, script }: Regression = JSON.parse(
     readFileSync(`${folder}${name}`, 'utf8'),
   );

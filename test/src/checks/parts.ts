@@ -29,8 +29,8 @@ const patterns = {
   tools: /^test\/e2e\/(browser|cli|drills|health|install|kubernetes|react|sim)\//,
   // These use the fast paths, and must pass without them too.
   bypassed: /^test\/e2e\/(smoke\/|http\/(?!fast-paths|bursts))/,
-  // Containment relies on Node's internals.
-  containment: /^test\/e2e\/functions\/(containment|late-code|lazy-bodies|out-of-memory|watched-entry)[.-]/,
+  // The shop, and the containment that relies on Node's internals.
+  oldestNode: /^test\/e2e\/(smoke\/|functions\/(containment|lazy-bodies|watched-entry)[.-])/,
   long: /\.long\.test\.ts$/,
   hosts: /^test\/hosts\//,
   upgrade: /\.run\.ts$/,
@@ -65,17 +65,16 @@ const staticChecks = [
 
 function ciParts(files: readonly string[]): Part[] {
   const testsOf = (group: Group): Step => tests(files.filter((path) => groupOf(path) === group));
-  const smoke = files.filter((path) => patterns.smoke.test(path));
-  const bypassed = files.filter((path) => patterns.bypassed.test(path) && groupOf(path) !== 'release');
-  const containment = files.filter((path) => patterns.containment.test(path) && groupOf(path) === 'clusters');
+  const again = (pattern: RegExp): Step =>
+    tests(files.filter((path) => pattern.test(path) && groupOf(path) !== 'release'));
   return [
     { name: 'quick', stage: 'test', steps: [...staticChecks, testsOf('quick')] },
     { name: 'packages', stage: 'ci', steps: [testsOf('packages')] },
     { name: 'clusters', stage: 'ci', steps: [testsOf('clusters')] },
     { name: 'tools', stage: 'ci', steps: [testsOf('tools')] },
     { name: 'first-day', stage: 'ci', steps: [testsOf('hosts')] },
-    { name: 'no-fast-paths', stage: 'ci', env: { KIMBERLITE_NO_FAST_PATHS: '1' }, steps: [tests(bypassed)] },
-    { name: 'oldest-node', stage: 'ci', node: 20, steps: [tests([...smoke, ...containment])] },
+    { name: 'no-fast-paths', stage: 'ci', env: { KIMBERLITE_NO_FAST_PATHS: '1' }, steps: [again(patterns.bypassed)] },
+    { name: 'oldest-node', stage: 'ci', node: 20, steps: [again(patterns.oldestNode)] },
   ];
 }
 

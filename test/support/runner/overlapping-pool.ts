@@ -7,7 +7,7 @@ import { MeasuredWorker } from './measured-pool.ts';
 const name = 'overlapping';
 
 /** This many files run however busy the machine is. */
-const runningMin = 2;
+const runningMin = availableParallelism() > 1 ? 3 : 2;
 export const runningMax = Math.min(8, 2 * availableParallelism() + 1);
 /** Long enough for a file that has just started to show its load. */
 const sampleMs = 1_000;
