@@ -247,6 +247,8 @@ export const features = {
   'ordered-starts': 7,
   /** A custom state machine is refused every clock and source of randomness of Node, not only the common ones. */
   'whole-purity-guard': 7,
+  /** A client can subscribe to a channel, and nodes relay presence to each other. */
+  channels: 7,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -113,3 +113,8 @@ export const nestingMax = 32;
   assert(checkpointPartBytes + 4096 <= frameBytesMax, 'a part of a checkpoint fits into a frame');
   assert(checkpointPartsMax * 16 + 4096 <= frameBytesMax, 'the largest manifest fits into a frame');
 })();
+
+/** The most bytes of one presence value as JSON text. Each change is sent to every subscriber of the channel. */
+export const presenceBytesMax = 1_024;
+/** The presence messages that a node may send to a subscriber before it must wait for more credit. */
+export const presenceCreditMax = 8;

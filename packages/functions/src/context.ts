@@ -126,12 +126,32 @@ interface TimerControls {
   retryTimer(timer: string): { readonly retried: boolean };
 }
 
+/** One channel with its parameters, in a mutation. */
+export interface ChannelHandle<Message> {
+  /** Publishes a message if the call commits. It may hold any value that a function may return. */
+  publish(message: Message): void;
+}
+
+/** The method of a {@link MutationTransaction} for channels. A fake transaction may omit it. */
+interface ChannelControls {
+  /**
+   * Returns a handle for a channel of the module. For an inbox, the parameters are `{ user }`.
+   * @example
+   * tx.channel(room, { room: 'lobby' }).publish({ text, at: now });
+   */
+  channel<T extends { readonly address: unknown; readonly published: unknown }>(
+    definition: { readonly channel: { readonly types?: T } },
+    parameters: NoInfer<T['address']>,
+  ): ChannelHandle<T['published']>;
+}
+
 /**
  * Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler
  * catches it.
  */
 export interface MutationTransaction
   extends Omittable<ActionControls>,
+    Omittable<ChannelControls>,
     Omittable<TokenControls>,
     Omittable<TimerControls> {
   /** Returns a handle whose types follow from the definition. */
@@ -140,7 +160,7 @@ export interface MutationTransaction
   table<R extends object = Row>(table: string): UntypedMutationTable<R>;
   /** Publishes a JSON value to a topic if the call commits. */
   publish(topic: string, message: unknown): void;
-  /** Sends a JSON value to an inbox if the call commits. */
+  /** Sends a JSON value to an inbox if the call commits. If the module has an `inbox`, the value must fit its schema. */
   send(inbox: string, message: unknown): void;
   /**
    * Sets a timer that calls a mutation, in place of any timer of that name. The mutation commits once per due time.

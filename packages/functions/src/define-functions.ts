@@ -3,6 +3,7 @@ import type { z } from 'zod';
 import type { HandlerContext, PublicContext, QueryContext } from './context.ts';
 import {
   type Calls,
+  channelRulesOf,
   type FunctionOptions,
   type Functions,
   type Mutation,
@@ -13,6 +14,7 @@ import {
   rejectionMark,
 } from './definition.ts';
 import { checkModuleOptions, type ModuleOptions, problemOfEdition, withEdition } from './editions.ts';
+import { type GuardOptions, withGuard } from './guards.ts';
 import { callSite, composeSync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
 import { type AnyValue, asZodSchema, type Validator } from './standard-schema.ts';
@@ -36,11 +38,12 @@ export interface MutationDefiner<Context, Rejected> {
     Public extends boolean = false,
     Input extends AnyValue = unknown,
     Output extends AnyValue = unknown,
+    Denied extends Rejection | void = never,
   >(
     input: Schema | Validator<Input, Output>,
     handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
-    options?: FunctionOptions<Role, Public>,
-  ): Mutation<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
+    options?: FunctionOptions<Role, Public> & GuardOptions<z.output<Schema>, Denied>,
+  ): Mutation<z.input<Schema>, Returned | Rejected | NoInfer<Extract<Denied, Rejection>>, NoInfer<Role>>;
   /**
    * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or
    * nothing.
@@ -68,11 +71,12 @@ export interface QueryDefiner<Context, Rejected> {
     Public extends boolean = false,
     Input extends AnyValue = unknown,
     Output extends AnyValue = unknown,
+    Denied extends Rejection | void = never,
   >(
     input: Schema | Validator<Input, Output>,
     handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
-    options?: FunctionOptions<Role, Public>,
-  ): Query<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
+    options?: FunctionOptions<Role, Public> & GuardOptions<z.output<Schema>, Denied>,
+  ): Query<z.input<Schema>, Returned | Rejected | NoInfer<Extract<Denied, Rejection>>, NoInfer<Role>>;
   /**
    * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or
    * nothing.
@@ -106,17 +110,18 @@ export function mutation<
   Public extends boolean = false,
   Input extends AnyValue = unknown,
   Output extends AnyValue = unknown,
+  Denied extends Rejection | void = never,
 >(
   input: Schema | Validator<Input, Output>,
   handler: ((context: PublicContext<HandlerContext, Public>, input: z.output<Schema>) => Returned) &
     Synchronous<Returned>,
-  options: FunctionOptions<Role, Public> = {},
-): Mutation<z.input<Schema>, Returned, NoInfer<Role>> {
-  const access = accessOf('mutation', options);
+  options: FunctionOptions<Role, Public> & GuardOptions<z.output<Schema>, Denied> = {},
+): Mutation<z.input<Schema>, Returned | NoInfer<Extract<Denied, Rejection>>, NoInfer<Role>> {
+  const access = accessOf('mutation', options, ['guard']);
   return {
     kind: 'mutation',
     input: asZodSchema(input),
-    handler: handler as Mutation<unknown, Returned>['handler'],
+    handler: withGuard('mutation', options, handler as Mutation<unknown, Returned>['handler']),
     site: callSite(),
     ...access,
   };
@@ -135,17 +140,18 @@ export function query<
   Public extends boolean = false,
   Input extends AnyValue = unknown,
   Output extends AnyValue = unknown,
+  Denied extends Rejection | void = never,
 >(
   input: Schema | Validator<Input, Output>,
   handler: ((context: PublicContext<QueryContext, Public>, input: z.output<Schema>) => Returned) &
     Synchronous<Returned>,
-  options: FunctionOptions<Role, Public> = {},
-): Query<z.input<Schema>, Returned, NoInfer<Role>> {
-  const access = accessOf('query', options);
+  options: FunctionOptions<Role, Public> & GuardOptions<z.output<Schema>, Denied> = {},
+): Query<z.input<Schema>, Returned | NoInfer<Extract<Denied, Rejection>>, NoInfer<Role>> {
+  const access = accessOf('query', options, ['guard']);
   return {
     kind: 'query',
     input: asZodSchema(input),
-    handler: handler as Query<unknown, Returned>['handler'],
+    handler: withGuard('query', options, handler as Query<unknown, Returned>['handler']),
     site: callSite(),
     ...access,
   };
@@ -224,6 +230,8 @@ export function problemOfFunctions(functions: unknown): string | null {
     if (routes.has(shape)) return `the routes "${routes.get(shape)}" and "${name}" match the same requests; change one`;
     routes.set(shape, name);
   }
+  const inboxes = Object.entries(functions).filter(([, definition]) => channelRulesOf(definition)?.isInbox === true);
+  if (inboxes.length > 1) return `"${inboxes[0]?.[0]}" and "${inboxes[1]?.[0]}" are both inboxes; keep one`;
   return problemOfEdition(functions);
 }
 

@@ -81,6 +81,51 @@ export interface Query<Input = unknown, Returned = unknown, Role = QueryRole>
   readonly types?: Types<Input, Returned>;
 }
 
+/** One subscriber that is present in a channel. */
+export interface Present<Value = unknown> {
+  /** Identifies the subscription, so it tells two tabs of one user apart. It stays the same through reconnects. */
+  readonly id: string;
+  /** The subscriber's `caller.id`. */
+  readonly user: string;
+  /** What the subscriber has set. */
+  readonly value: Value;
+}
+
+/** What a channel adds to a query's definition. */
+export interface ChannelRules {
+  /** Checks each message. */
+  readonly message: z.ZodType;
+  /** Checks each presence value. Null if the channel has no presence. */
+  readonly presence: z.ZodType | null;
+  /** Whether each subscriber receives its own inbox. */
+  readonly isInbox: boolean;
+}
+
+/** The types of a channel's messages and presence values. */
+export interface ChannelTypes {
+  /** The parameters that a mutation publishes to. */
+  readonly address: unknown;
+  /** What a mutation publishes. */
+  readonly published: unknown;
+  /** What a subscriber receives. */
+  readonly message: unknown;
+  /** The presence value that a subscriber sets. */
+  readonly offered: unknown;
+  /** The presence value that subscribers see. */
+  readonly presence: unknown;
+}
+
+/** Messages and presence for subscribers, returned by `channel` and `inbox`. Called as a query, it lists who is present. */
+export interface Channel<Input = unknown, T extends ChannelTypes = ChannelTypes, Denied = never, Role = QueryRole>
+  extends Query<Input, Present<T['presence']>[] | Denied, Role> {
+  /** Tells a channel from a query. `types` exists only as a type. */
+  readonly channel: ChannelRules & { readonly types?: T };
+}
+
+/** Undefined for any definition but a channel's. @internal */
+export const channelRulesOf = (definition: object | undefined): ChannelRules | undefined =>
+  (definition as Partial<Channel> | undefined)?.channel;
+
 /**
  * Limits the attempts of a started action, in all tenants of a cluster together. Awaited calls neither count nor wait.
  */

@@ -8,6 +8,7 @@ export * from './checked.ts';
 export type * from './context.ts';
 export * from './crons/define-crons.ts';
 export { action, type ActionDefiner, type ActionOptions, route } from './define-actions.ts';
+export { channel, type ChannelRole, type ChannelSchemas, inbox } from './define-channels.ts';
 export {
   defineFunctions,
   mutation,
@@ -18,6 +19,7 @@ export {
 } from './define-functions.ts';
 export type * from './definition.ts';
 export type { Edition, ModuleOptions } from './editions.ts';
+export { type Guard, guard, type GuardOptions } from './guards.ts';
 export type { Added, Extended, Rejections } from './middleware.ts';
 export { type ListPage, pageInput, type PageInput, paginate } from './paginate.ts';
 export type { StandardSchema } from './standard-schema.ts';

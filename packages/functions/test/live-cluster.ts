@@ -81,10 +81,10 @@ export class Cluster {
       tables = null,
       issuer = null,
       signIn,
+      client = String(this.connections + 1).padStart(32, '0'),
     } = {},
   ) {
     const connection = ++this.connections;
-    const client = String(connection).padStart(32, '0');
     const host = this.hosts.host(replica);
     const messages = [];
     const post = (...sent) => host.receiveClient(connection, codec.encodeClientFrame(sent));

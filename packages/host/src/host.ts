@@ -19,7 +19,7 @@ import {
   wantedIds,
   type Timing,
 } from '@kimberlite/vsr';
-import type { ReplicaHealth, StatusRow } from '@kimberlite/wire';
+import { isPresenceFrame, type ReplicaHealth, type StatusRow } from '@kimberlite/wire';
 import { HostActions } from './actions/host-actions.ts';
 import { AccessGuard } from './clients/access-guard.ts';
 import type { TokenCheck } from './clients/call-tokens.ts';
@@ -36,6 +36,7 @@ import { type Loading, loadingOf, operatorProblem } from './monitors/progress-lo
 import { statusRow } from './monitors/status-row.ts';
 import type { SyncProgress } from './monitors/sync-progress.ts';
 import type { ConnectionId, HostTimer, Ports } from './context/ports.ts';
+import type { ChannelUse } from './presence/presence.ts';
 import { HostSegments } from './segments/host-segments.ts';
 
 /** One in this many bad peer frames is logged, so that a faulty link cannot fill the log. */
@@ -156,7 +157,9 @@ export class Host<State, E = unknown> {
   /** Handles a frame from a peer. The caller must have verified that the connection belongs to `from`. */
   receivePeer(from: ReplicaId, frame: Uint8Array): void {
     if (this.replica === undefined) return;
-    const message = this.options.codec.decodePeerMessage(frame);
+    const claims = isPresenceFrame(frame) ? this.options.codec.decodePeerPresence(frame) : undefined;
+    if (claims?.ok === true) return this.clients.presence.received(from, claims.value);
+    const message = claims ?? this.options.codec.decodePeerMessage(frame);
     if (!message.ok || message.value.from !== from) {
       this.ports.metrics.count('peer_frames_bad_total', 1);
       const why = message.ok ? `claims to be from replica ${message.value.from}` : message.error.message;
@@ -201,11 +204,23 @@ export class Host<State, E = unknown> {
     this.post({ type: 'peer-down', replica });
   }
 
+  /** Reports a new connection to a peer, which may have restarted. */
+  peerConnected(replica: ReplicaId): void {
+    this.clients.presence.peerConnected(replica);
+  }
+
+  /** The channels that have subscribers on this node. @internal */
+  channels(): readonly ChannelUse[] {
+    return this.clients.presence.channels();
+  }
+
   clientOpened(connection: ConnectionId): void {
     this.clients.open(connection);
   }
 
-  clientClosed(connection: ConnectionId): void {
+  /** `hasLeft` means that the client's page was closed, so it will not reconnect. */
+  clientClosed(connection: ConnectionId, hasLeft = false): void {
+    if (hasLeft) this.clients.watches.connectionClosed(connection, false);
     this.clients.leave(connection);
   }
 
@@ -260,6 +275,7 @@ export class Host<State, E = unknown> {
     else if (timer === 'watch') this.clients.watches.check();
     else if (timer === 'watch-drain') this.clients.watches.resumeDrained();
     else if (timer === 'live-call') this.clients.watches.resumeCalls();
+    else if (timer === 'presence') this.presenceDue();
     else if (timer === 'actions') this.actions.timerFired();
     else this.post({ type: 'timer', timer });
   }
@@ -455,6 +471,10 @@ export class Host<State, E = unknown> {
   /** Has a sole voter store each segment twice, because it may have no peer to replace a damaged one. */
   private setCopies({ voters }: Group): void {
     this.log?.segments.setCopies(voters.length === 1 && voters[0] === this.options.replica ? 2 : 1);
+  }
+
+  private presenceDue(): void {
+    if (this.phase !== 'failed' && this.phase !== 'stopped') this.clients.presence.tick();
   }
 
   private keepAlive(): void {

@@ -3,7 +3,7 @@ import { assert, clusterId, crc32, ownVersions, replicaId, seedRandom } from '@k
 import { type Heap, Host, type LogHistoryStore, type Ports, type ScrubPositions } from '@kimberlite/host';
 import { formatLog, type Geometry } from '@kimberlite/log';
 import { encodeDurableState, initialDurableState, type MessageType } from '@kimberlite/vsr';
-import { type ClientMessage, createCodec, encodeCommands, type ServerMessage } from '@kimberlite/wire';
+import { type ClientMessage, createCodec, encodeCommands, isPresenceFrame, type ServerMessage } from '@kimberlite/wire';
 import { createSimDisk, type SimDisk } from '../../../sim/src/environment/disk.ts';
 import { hasher } from '../../log/test/harness.ts';
 
@@ -210,6 +210,7 @@ export class Hosts {
         expectPause: () => void this.flushed.push(`${replica} pause`),
         flush: () => void this.flushed.push(`${replica} ${lastSent}`),
         send: (to, frame) => {
+          if (isPresenceFrame(frame)) return this.after(1, () => this.all[to]?.receivePeer(replicaId(replica), frame));
           const message = codec.decodePeerMessage(frame);
           assert(message.ok, 'a peer frame can be decoded');
           lastSent = message.value.type;

@@ -6,6 +6,7 @@ import { packFrameBody } from './encoding/msgpack.ts';
 import { frameHeaderBytes, type FrameKind, handshakeVersion, type Opened, openFrame, sealFrame } from './frame.ts';
 import { decodePeerBody, encodePeerBody, incarnationOfBody } from './peer/peer-codec.ts';
 import { decodePeerHelloBody, type PeerHello } from './peer/peer-hello.ts';
+import { decodePeerPresenceBody, type RelayedClaim } from './peer/peer-presence.ts';
 import { decodePeerProfileBody, type PeerProfile } from './peer/peer-profile.ts';
 import { type WireError, wireError } from './wire-error.ts';
 
@@ -20,6 +21,8 @@ export interface Codec extends ClientCodec, ServerCodec {
   readonly decodePeerHello: (frame: Uint8Array) => Result<PeerHello, WireError>;
   readonly encodePeerProfile: (profile: PeerProfile) => Uint8Array;
   readonly decodePeerProfile: (frame: Uint8Array) => Result<PeerProfile, WireError>;
+  readonly encodePeerPresence: (claims: readonly RelayedClaim[], version: number) => Uint8Array;
+  readonly decodePeerPresence: (frame: Uint8Array) => Result<readonly RelayedClaim[], WireError>;
 }
 
 export interface CodecOptions extends ClientCodecOptions {
@@ -54,6 +57,11 @@ export function createCodec(options: CodecOptions = {}): Codec {
     decodePeerProfile: (frame) => {
       const opened = open('peer-profile', frame);
       return opened.ok ? decodePeerProfileBody(opened.value.body) : opened;
+    },
+    encodePeerPresence: (claims, version) => sealFrame('peer-presence', version, packFrameBody(claims), checksum),
+    decodePeerPresence: (frame) => {
+      const opened = open('peer-presence', frame);
+      return opened.ok ? decodePeerPresenceBody(opened.value.body) : opened;
     },
   };
 }

@@ -31,17 +31,21 @@ export interface Opened {
   readonly body: Uint8Array;
 }
 
-export type FrameKind = 'peer' | 'client' | 'server' | 'peer-hello' | 'peer-profile';
+export type FrameKind = 'peer' | 'client' | 'server' | 'peer-hello' | 'peer-profile' | 'peer-presence';
 const kindCodes: { readonly [Kind in FrameKind]: number } = {
   peer: 1,
   client: 2,
   server: 3,
   'peer-hello': 4,
   'peer-profile': 5,
+  'peer-presence': 6,
 };
 
 /** Whether a frame on a peer connection claims to be a profile instead of a protocol message. */
 export const isProfileFrame = (frame: Uint8Array): boolean => frame[10] === kindCodes['peer-profile'];
+
+/** Whether a frame on a peer connection claims to relay presence. */
+export const isPresenceFrame = (frame: Uint8Array): boolean => frame[10] === kindCodes['peer-presence'];
 
 // These helpers avoid a DataView, which would cost more to create than the header costs to read or write.
 

@@ -172,12 +172,19 @@ export const clientMessage: fc.Arbitrary<ClientMessage> = fc.oneof(
       credit: fc.integer({ min: 1, max: 64 }),
       body: bytes,
       set: natural,
+      since: natural,
     },
     { requiredKeys: ['type', 'watch', 'after', 'credit', 'body'] },
   ),
   fc.record({ type: fc.constant('watch-more' as const), watch: natural, credit: fc.integer({ min: 1, max: 64 }) }),
   fc.record({ type: fc.constant('unwatch' as const), watch: natural }),
   fc.record({ type: fc.constant('live-next' as const), set: natural, after: natural, credit: fc.nat(64) }),
+  fc.record({
+    type: fc.constant('presence' as const),
+    watch: natural,
+    attempt: natural,
+    value: fc.option(fc.string()),
+  }),
   fc.constant({ type: 'status' as const }),
 );
 
@@ -233,6 +240,7 @@ export const serverMessage: fc.Arbitrary<ServerMessage> = fc.oneof(
   }),
   fc.record({ type: fc.constant('live-result' as const), watch: natural, body: bytes }),
   fc.record({ type: fc.constant('live-round' as const), set: natural, position: natural }),
+  fc.record({ type: fc.constant('presence' as const), watch: natural, body: bytes, self: text, problem: text }),
   fc.record({ type: fc.constant('notice' as const), position: natural, notice: text, message: text }),
   fc.record({
     type: fc.constant('watch-ended' as const),

@@ -159,6 +159,7 @@ function describeClientMessage(message: ClientMessage): MessageSummary {
       return summary('query', type, { detail: `${message.watch}: after position ${message.after}` });
     case 'live-next':
       return summary('query', type, { detail: `set ${message.set}: at position ${message.after} or later` });
+    case 'presence':
     case 'watch-more':
     case 'unwatch':
       return summary('query', type, { detail: `${message.watch}` });
@@ -215,6 +216,7 @@ function describeServerMessage(message: ServerMessage): MessageSummary {
       });
     case 'progress':
       return summary('reply', type, { detail: `${message.watches.join()}: through position ${message.through}` });
+    case 'presence':
     case 'live-result':
       return summary('reply', type, { detail: `${message.watch}` });
     case 'live-round':

@@ -193,6 +193,7 @@ const messages = [
   ['watch', [watch(null, { inbox: 'other tenant read' }), status], ofTenant(read)],
   ['watch-more', [{ type: 'watch-more', watch: 1, credit: 1 }, status], valid],
   ['live-next', [{ type: 'live-next', set: 1, after: 0, credit: 1 }, status], valid],
+  ['presence', [{ type: 'presence', watch: 1, attempt: 1, value: null }, status], valid],
   ['unwatch', [{ type: 'unwatch', watch: 1 }, status], valid],
   ['cancel-query', [{ type: 'cancel-query', query: 1 }, status], valid],
   ['status', [status], valid],

@@ -194,6 +194,7 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
       case 'watch-more':
       case 'unwatch':
       case 'live-next':
+      case 'presence':
       case 'cancel-query':
       case 'status':
         return allowed;

@@ -143,6 +143,13 @@ function readingsOf(reader: ChangeReader<KernelState>): readonly ChangeReading[]
   return [reader.reading];
 }
 
+/** Whether the reader selects a change. `current` is the columns that its table has now, from `currentColumns`. */
+export const selects = (
+  reader: ChangeReader<KernelState>,
+  change: ChangeSlice['changes'][number],
+  current: readonly Column[] | undefined,
+): boolean => readingsOf(reader).some((reading) => reading.wants(change, current));
+
 /**
  * Whether the reader selects no change after position `after`. It is false if finding that out would take more than one
  * slice.
@@ -152,7 +159,7 @@ export function detectsNothing(reader: ChangeReader<KernelState>, state: KernelS
   const slice = sliceChanges(state, readings[0]?.tenantId ?? 0, { through: after, taken: 0 });
   if (slice.type === 'gone' || hasMore(state, slice.next)) return false;
   const currents = currentColumns(state, slice.changes);
-  return !slice.changes.some((change, i) => readings.some((reading) => reading.wants(change, currents[i])));
+  return !slice.changes.some((change, i) => selects(reader, change, currents[i]));
 }
 
 class KernelRouting implements ChangeRouting<KernelState> {

@@ -32,7 +32,9 @@ export async function beginWatch(
   // tenant may do that.
   const first = (topic ?? inbox) === undefined ? { limit: 1 } : { where: { table: '' } };
   const [{ position }] = await Promise.all([
-    ask({ tenantId, table: table ?? '$tables', ...first }, from === undefined),
+    ask({ tenantId, table: table ?? '$tables', ...first }, from === undefined).catch((error) => {
+      throw (topic ?? inbox) === undefined ? error : explainDenial(error);
+    }),
     table === null ? null : refuseProjection(ask, tenantId, table),
   ]);
   if (table !== null && where !== undefined)
@@ -41,6 +43,14 @@ export async function beginWatch(
     throw new KimberliteError(resync(`position ${from} is ahead of the cluster, which is at ${position}`, position));
   }
   return { driver: driver.watches(), body: encodeChangeFilter(valid.value), after: from ?? position, tenantId };
+}
+
+/** Rewords the refusal of a subscription's first query, whose table the caller never named. */
+function explainDenial(error: unknown): unknown {
+  if (!(error instanceof KimberliteError) || !error.message.includes('has the call role')) return error;
+  const message =
+    'a token with the call role cannot read a topic or an inbox directly; declare a channel or an inbox in the module, and subscribe with api.NAME.subscribe()';
+  return new KimberliteError({ code: error.code, retryable: false, outcome: error.outcome, message });
 }
 
 /** Reads a table's current columns, which old changes may lack. */

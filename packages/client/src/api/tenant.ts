@@ -24,8 +24,9 @@ import type {
   WithReturned,
 } from '../calls/write-types.ts';
 import { createApi } from '../functions/api.ts';
+import { clusterClock } from '../functions/cluster-clock.ts';
 import { type FunctionCalls, functionCalls } from '../functions/function-calls.ts';
-import type { AnyFunctions, FunctionsApi } from '../functions/function-types.ts';
+import type { AnyFunctions, ClusterClock, FunctionsApi } from '../functions/function-types.ts';
 import { scheduleCall } from '../functions/schedule-call.ts';
 import type {
   ColumnDefinition,
@@ -296,6 +297,16 @@ export class Tenant {
    */
   functions<App extends object = AnyFunctions>(): FunctionsApi<App> {
     return createApi(this.functionCalls());
+  }
+
+  /**
+   * Reads the clock of the cluster that serves this tenant, within half a round trip.
+   * @example
+   * const clock = await shop.clock();
+   * const leftMs = lot.closesAt.getTime() - clock.now().getTime();
+   */
+  clock(): Promise<ClusterClock> {
+    return clusterClock(() => this.functionCalls());
   }
 
   /**

@@ -4,6 +4,8 @@ import type { TenantClientOptions } from '../driver/open-driver.ts';
 import type {
   AnyFunctions,
   CallArguments,
+  ChannelTypes,
+  ClusterClock,
   FunctionsApi,
   FunctionTypes,
   MutationCall,
@@ -24,6 +26,18 @@ export type FunctionName<App, Kind> = string extends keyof App
 export type TypesOf<App, Name> = App[Name & keyof App] extends { readonly types?: infer T extends FunctionTypes }
   ? T
   : FunctionTypes;
+
+/** The names of a module's channels and of its inbox. */
+export type ChannelName<App> = string extends keyof App
+  ? string
+  : { [Name in keyof App]: App[Name] extends { readonly channel: object } ? Name : never }[keyof App] & string;
+
+/** The types of a channel's messages and presence values. */
+export type ChannelTypesOf<App, Name> = App[Name & keyof App] extends {
+  readonly channel: { readonly types?: infer T extends ChannelTypes };
+}
+  ? T
+  : ChannelTypes;
 
 /** The names of the queries that return the result of `paginate`. */
 export type ListName<App> = string extends keyof App
@@ -197,6 +211,13 @@ interface ClientControls<App> {
    * query that is already live keeps its result. It does nothing if the results are another user's.
    */
   hydrate(preloaded: string): void;
+  /**
+   * Reads the cluster's clock, within half a round trip, however wrong the device's own is.
+   * @example
+   * const clock = await client.clock();
+   * const leftMs = lot.closesAt.getTime() - clock.now().getTime();
+   */
+  clock(): Promise<ClusterClock>;
 }
 
 /**

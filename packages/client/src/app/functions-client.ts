@@ -3,8 +3,9 @@ import type { Token, TokenSource } from '../access/token-source.ts';
 import { warnOfRollback } from '../driver/default-notices.ts';
 import { Driver } from '../driver/driver.ts';
 import { apiOf } from '../functions/api.ts';
+import { clusterClock } from '../functions/cluster-clock.ts';
 import { type Finish, FunctionCalls, type FunctionOptions } from '../functions/function-calls.ts';
-import type { AnyFunctions } from '../functions/function-types.ts';
+import type { AnyFunctions, ClusterClock } from '../functions/function-types.ts';
 import { liveCall, signalOf } from '../functions/live-call.ts';
 import { encodeInput, finishCall } from '../functions/results.ts';
 import { decodeValue } from '../functions/values.ts';
@@ -28,6 +29,7 @@ import { type Login, Logins } from './logins.ts';
 import { parsePreloaded } from './preload.ts';
 import { type Asked, pageSizeOf } from './query-key.ts';
 import { type Change, copyOf, ShownResults } from './shown-results.ts';
+import { Subscriptions } from './subscriptions.ts';
 
 /**
  * A finished call, or `setToken`, resolves only once the live queries show its effect. This is the longest that it
@@ -74,6 +76,8 @@ export function functionsClient(
   const lagging = new ShownResults(open, true);
   const resultsOf = (mayLag?: boolean): ShownResults => (mayLag ? lagging : results);
   const logins = new Logins(options.token, connect, loginChanged);
+  const subscriptions = new Subscriptions(logins.current, (show) => results.whenShown(show));
+  let clock: Promise<ClusterClock> | undefined;
 
   function connect(tokens: TokenSource, token: Token | undefined): FunctionCalls {
     const requiresTls = checkToken('setToken', endpoints, { token, tls }) || access.requiresTls;
@@ -104,6 +108,7 @@ export function functionsClient(
       if (before) each.restart(before !== current, before !== current && before.identity !== null && !keptFor);
       else if (areOthers) each.restart(true);
     }
+    subscriptions.loginChanged(current, Boolean(before && keptFor));
     if (!before) keptFor = undefined;
     preloadedFor = undefined;
   }
@@ -232,14 +237,21 @@ export function functionsClient(
 
   const close = (): Promise<void> =>
     (closed ??= Promise.all(logins.all().map(({ calls }) => calls.driver.close())).then(() => {}));
-  const api = apiOf<AnyFunctions>({ call }, (name, input, given) =>
-    resultsOf(given?.mayLag).live([name, decodeValue(input)], false, signalOf(given)),
+  const api = apiOf<AnyFunctions>(
+    { call },
+    (name, input, given) => resultsOf(given?.mayLag).live([name, decodeValue(input)], false, signalOf(given)),
+    (name, input, given) => subscriptions.add(name, input, given),
   );
+  const readClock = (): Promise<ClusterClock> =>
+    (clock ??= clusterClock(() => logins.current.calls).catch((error) => {
+      clock = undefined;
+      throw error;
+    }));
   const live = (name: string, input?: unknown, given?: FollowOptions) =>
     resultsOf(given?.mayLag).live([name, copyOf(input)], true);
   const connection = connectionState(logins, () => closed !== undefined);
   return [
-    { api, connection, mutate, live, list, setToken, hydrate, close, [Symbol.asyncDispose]: close },
+    { api, connection, mutate, live, list, setToken, hydrate, clock: readClock, close, [Symbol.asyncDispose]: close },
     logins.current.calls.driver,
   ];
 }

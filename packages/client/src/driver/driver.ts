@@ -294,14 +294,15 @@ export class Driver {
 
   /**
    * Makes the linearizable read at which a live query starts. Live queries that start together share one read. Its
-   * result may overtake the results of earlier writes, because those may be waiting for these live queries.
+   * result may overtake the results of earlier writes, because those may be waiting for these live queries. With
+   * `isBarrier`, later writes wait for it, so that they commit after its position even if it is resent.
    */
-  startQuery(packed: Uint8Array, tenantId: number): Promise<CallResult> {
-    const key = packed.join();
+  startQuery(packed: Uint8Array, tenantId: number, isBarrier = false): Promise<CallResult> {
+    const key = packed.join() + isBarrier;
     let read = this.#startQueries.get(key);
     if (read === undefined) {
       read = this.#call(
-        { type: 'query', call: this.#nextCall++, tenantId, packed, level: { type: 'linearizable' } },
+        { type: 'query', call: this.#nextCall++, tenantId, packed, level: { type: 'linearizable' }, isBarrier },
         undefined,
         null,
       );

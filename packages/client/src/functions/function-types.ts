@@ -1,6 +1,8 @@
+import type { Omittable } from '@kimberlite/base';
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
 import type { LiveOptions } from '../live/live-types.ts';
 import type { CallerOptions } from './caller-options.ts';
+import type { ChannelTypes, SubscribeOptions, ChannelSubscription } from './channel-types.ts';
 import type { LiveCall } from './live-call.ts';
 import type { MutationOptions } from './mutation-options.ts';
 
@@ -52,6 +54,7 @@ export type MutationOutcome<Result = unknown, Rejection = { readonly code: strin
       : never);
 
 export type { CallerOptions, MutationOptions };
+export type * from './channel-types.ts';
 
 /** The arguments of a call. The input may be omitted if its schema accepts `undefined` or `{}`. */
 export type CallArguments<Input, Options> = undefined extends Input
@@ -97,8 +100,22 @@ export interface QueryCall<T extends FunctionTypes> {
   live(...args: CallArguments<T['input'], LiveOptions>): LiveCall<T['result']>;
 }
 
+/** A channel. */
+export interface ChannelCall<T extends FunctionTypes, C extends ChannelTypes> {
+  /** Lists who is present, if the guard allows the caller. */
+  (...args: CallArguments<T['input'], ReadOptions & CallerOptions>): Promise<T['result']>;
+  /**
+   * Subscribes to the channel with these parameters.
+   * @example
+   * for await (const { message } of api.room.subscribe({ room: 'lobby' })) show(message);
+   */
+  subscribe(...args: CallArguments<T['input'], SubscribeOptions>): ChannelSubscription<C>;
+}
+
 /** A function of unknown kind. A mutation resolves with a {@link MutationOutcome}, and a query with its value. */
-export type UntypedCall = QueryCall<FunctionTypes> & ((input: unknown, options: MutationOptions) => Promise<unknown>);
+export type UntypedCall = QueryCall<FunctionTypes> &
+  Omittable<Pick<ChannelCall<FunctionTypes, ChannelTypes>, 'subscribe'>> &
+  ((input: unknown, options: MutationOptions) => Promise<unknown>);
 
 /** The functions of a module by name, without those that no client may call. */
 export type FunctionsApi<App> = {
@@ -109,7 +126,9 @@ export type FunctionsApi<App> = {
     readonly types?: infer T extends FunctionTypes;
   }
     ? Kind extends 'query'
-      ? QueryCall<T>
+      ? App[Name] extends { readonly channel: { readonly types?: infer C extends ChannelTypes } }
+        ? ChannelCall<T, C>
+        : QueryCall<T>
       : Kind extends 'action'
         ? ActionCall<T>
         : MutationCall<T>

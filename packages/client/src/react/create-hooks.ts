@@ -22,6 +22,7 @@ import { readPreloaded } from '../app/preload.ts';
 import { keyOf, pageSizeOf } from '../app/query-key.ts';
 import type { AnyFunctions } from '../functions/function-types.ts';
 import { type Hooks, type ProviderProps, skip } from './hook-types.ts';
+import { realTimeHooks } from './real-time-hooks.ts';
 
 interface Provided {
   readonly client: FunctionsClient | undefined;
@@ -142,5 +143,7 @@ export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
       () => connecting,
     );
 
-  return { Provider, useQuery, useList, useMutation, useAction, useConnection, useClient } as unknown as Hooks<App>;
+  const realTime = realTimeHooks((input) => useProvided(input).client);
+  const hooks = { Provider, useQuery, useList, useMutation, useAction, useConnection, useClient, ...realTime };
+  return hooks as unknown as Hooks<App>;
 }

@@ -72,6 +72,7 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
     case 'progress':
     case 'live-result':
     case 'live-round':
+    case 'presence':
     case 'watch-ended':
       return;
     default:

@@ -1,4 +1,6 @@
-import type { ClientMessage } from '@kimberlite/wire/client';
+import type { ClientMessage, PresenceUpdate } from '@kimberlite/wire/client';
+import { none } from './open-watch.ts';
+import { creditMessages, type OpenSubscription, presenceMessages } from './watch-subscription.ts';
 import type { LiveAnswer, WatchId, WatchOutput, Written } from './watch-types.ts';
 
 /** Rounds that a replica may send ahead of the client. It is granted more once half have arrived. */
@@ -12,6 +14,8 @@ interface LiveQuery {
   isShown: boolean;
   /** Whether it was reported as unsupported. */
   isUnsupported: boolean;
+  /** Set if it is a subscription to a channel, once it has started. */
+  subscription?: OpenSubscription;
 }
 
 /**
@@ -46,9 +50,12 @@ interface LiveSet {
   taken: number;
   /** The position of the latest round that has ended on this connection, until it is delivered. */
   ended: number | null;
-  /** The undelivered results of ended rounds, and those of the round that has not ended. */
-  readonly results: Map<WatchId, LiveAnswer>;
-  readonly incoming: Map<WatchId, LiveAnswer>;
+  /**
+   * The undelivered results of ended rounds, and those of the round that has not ended. A query keeps only its latest,
+   * and a subscription all.
+   */
+  readonly results: Map<WatchId, LiveAnswer[]>;
+  readonly incoming: Map<WatchId, LiveAnswer[]>;
   /**
    * The live queries whose shown result came from an earlier connection. No round is delivered until the current
    * replica has sent a result for each.
@@ -79,6 +86,7 @@ export class LiveSets {
   #isConnected = false;
   /** Whether the node of the latest connection is new enough to update live queries in rounds. */
   #hasRounds = true;
+  #hasChannels = true;
 
   constructor(send: (message: ClientMessage) => void, emit: (output: WatchOutput) => void) {
     this.#send = send;
@@ -128,11 +136,12 @@ export class LiveSets {
     this.#queries.set(watch, { set, body, isStarted: false, isShown: false, isUnsupported: false });
   }
 
-  start(watch: WatchId, after: number): void {
+  start(watch: WatchId, after: number, since?: number): void {
     const query = this.#queries.get(watch);
     if (query === undefined) return;
     query.isStarted = true;
     query.set.floor = Math.max(query.set.floor, after);
+    if (since !== undefined) query.subscription = { through: since, presence: undefined, attempt: 0, taken: 0 };
     if (this.#isConnected) this.#open(watch, query);
   }
 
@@ -147,10 +156,11 @@ export class LiveSets {
   }
 
   /** Opens the live queries on a new connection. Returns those that were unsupported and can now be added again. */
-  connected(hasRounds: boolean): WatchId[] {
+  connected(hasRounds: boolean, hasChannels = hasRounds): WatchId[] {
     const upgraded: WatchId[] = [];
     this.#isConnected = true;
     this.#hasRounds = hasRounds;
+    this.#hasChannels = hasChannels;
     for (const [watch, query] of this.#queries) {
       if (query.isShown) query.set.unconfirmed.add(watch);
       if (query.isUnsupported && hasRounds) upgraded.push(watch);
@@ -181,14 +191,48 @@ export class LiveSets {
 
   onResult(watch: WatchId, result: LiveAnswer): void {
     this.#unanswered.delete(watch);
-    this.#queries.get(watch)?.set.incoming.set(watch, result);
+    const incoming = this.#queries.get(watch)?.set.incoming;
+    if (incoming) this.#add(incoming, watch, [result]);
+  }
+
+  /** A subscription has no further messages up to `through`. */
+  onProgress(watch: WatchId, through: number): void {
+    const { set, subscription } = this.#queries.get(watch) ?? {};
+    // Undelivered messages are dropped with their connection, so do not pass them.
+    if (!subscription || set?.incoming.has(watch) || set?.results.has(watch) || through <= subscription.through) return;
+    subscription.through = through;
+    this.#emit({ type: 'changes', watch, changes: none, through });
+  }
+
+  onPresence(presence: PresenceUpdate): void {
+    const { watch } = presence;
+    const subscription = this.#queries.get(watch)?.subscription;
+    if (!subscription) return;
+    creditMessages(watch, subscription, presence.body).forEach(this.#send);
+    this.#emit({ type: 'changes', watch, changes: none, through: subscription.through, presence });
+  }
+
+  setPresence(watch: WatchId, value: string | null): void {
+    const subscription = this.#queries.get(watch)?.subscription;
+    if (!subscription) return;
+    subscription.presence = value;
+    if (this.#isConnected && this.#hasChannels) presenceMessages(watch, subscription).forEach(this.#send);
+  }
+
+  isSubscription(watch: WatchId): boolean {
+    return this.#queries.get(watch)?.subscription !== undefined;
+  }
+
+  #add(to: Map<WatchId, LiveAnswer[]>, watch: WatchId, results: LiveAnswer[]): void {
+    const earlier = this.#queries.get(watch)?.subscription && to.get(watch);
+    to.set(watch, earlier ? earlier.concat(results) : results);
   }
 
   onRound(number: number, position: number): void {
     const set = this.#byNumber.get(number);
     if (set === undefined) return;
-    for (const [watch, result] of set.incoming) {
-      set.results.set(watch, result);
+    for (const [watch, results] of set.incoming) {
+      this.#add(set.results, watch, results);
       set.unconfirmed.delete(watch);
     }
     set.incoming.clear();
@@ -237,10 +281,15 @@ export class LiveSets {
   }
 
   #open(watch: WatchId, query: LiveQuery): void {
-    const { set, body } = query;
-    if (this.#hasRounds) {
+    const { set, body, subscription } = query;
+    if (subscription ? this.#hasChannels : this.#hasRounds) {
+      const since = subscription && { since: subscription.through };
       this.#unanswered.add(watch);
-      this.#send({ type: 'watch', watch, after: set.floor, credit: roundsMax, body, set: set.number });
+      this.#send({ type: 'watch', watch, after: set.floor, credit: roundsMax, body, set: set.number, ...since });
+      if (!subscription) return;
+      subscription.attempt += 1;
+      subscription.taken = 0;
+      presenceMessages(watch, subscription).forEach(this.#send);
     } else if (!query.isUnsupported) {
       query.isUnsupported = true;
       this.#emit({ type: 'live-unsupported', watch });
@@ -250,10 +299,14 @@ export class LiveSets {
   #deliver(set: LiveSet): void {
     const { tenantId, ended: position } = set;
     if (position === null || set.unconfirmed.size > 0) return;
-    const results = [...set.results].map(([watch, result]) => {
-      (this.#queries.get(watch) as LiveQuery).isShown = true;
-      return { watch, result };
-    });
+    const results = [...set.results].flatMap(([watch, all]) =>
+      all.map((result) => {
+        const query = this.#queries.get(watch) as LiveQuery;
+        query.isShown = true;
+        if (query.subscription && result.ok) query.subscription.through = result.value.position;
+        return { watch, result };
+      }),
+    );
     set.results.clear();
     set.ended = null;
     set.position = position;

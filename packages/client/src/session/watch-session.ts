@@ -8,7 +8,7 @@ import {
 import { permissionDenied } from './call-outcome.ts';
 import { type Dialect, tableDialect } from './dialect.ts';
 import { type CallFailure, failure } from './failure.ts';
-import { clientPingsVersion, liveRoundsVersion, watchProgressVersion } from './feature-versions.ts';
+import { channelsVersion, clientPingsVersion, liveRoundsVersion, watchProgressVersion } from './feature-versions.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import { withMissingFeature } from './missing-feature.ts';
 import { check, Nearest } from './nearest.ts';
@@ -75,6 +75,8 @@ export class Watches {
   #askedMs = -Infinity;
   /** Consecutive dials whose handshake timed out. The network may be slow. */
   #unwelcomed = 0;
+  /** Whether the latest `unwatch` has ended a subscription to a channel. */
+  #hasLeftChannel = false;
 
   readonly #dialect: Dialect;
 
@@ -201,14 +203,16 @@ export class Watches {
         return;
       }
       case 'live-start':
-        return this.#live.start(input.watch, input.after);
+        return this.#live.start(input.watch, input.after, input.since);
       case 'hold':
         return this.#held.add(input, nowMs);
       case 'release':
         return this.#held.releaseThrough(input.call);
       case 'taken':
+        if (input.presence !== undefined) return this.#live.setPresence(input.watch, input.presence);
         return this.#onTaken(input.watch);
       case 'unwatch':
+        this.#hasLeftChannel = this.#live.isSubscription(input.watch);
         if (!this.#watches.delete(input.watch) && !this.#live.delete(input.watch)) return;
         if (this.#link?.welcome) this.#outbox.push({ type: 'unwatch', watch: input.watch });
         return;
@@ -225,6 +229,11 @@ export class Watches {
         return;
       case 'close':
         this.#watches.clear();
+        // End the subscriptions first. A node keeps the presence of a connection that merely closes, as it may return.
+        if (this.#link?.welcome)
+          this.#link.send(
+            this.#live.ids().flatMap((watch) => (this.#live.isSubscription(watch) ? { type: 'unwatch', watch } : [])),
+          );
         this.#hangUp();
         for (const watch of this.#live.ids()) this.#live.delete(watch);
         return;
@@ -237,6 +246,9 @@ export class Watches {
     const timing = this.#timing;
     const lostMs = this.#stalls.lostMs(nowMs);
     if (this.#count === 0 || this.#options.isParked) {
+      // Send the last `unwatch`, by which a subscriber's presence ends at once.
+      if (this.#hasLeftChannel) link?.send(this.#outbox);
+      this.#hasLeftChannel = false;
       if (link?.welcome && this.#options.nearest) this.#lastEndpoint = link.endpoint;
       return this.#hangUp();
     }
@@ -369,7 +381,7 @@ export class Watches {
 
   #askAll({ version }: Link): void {
     for (const [number, watch] of this.#watches) this.#ask(number, watch);
-    const upgraded = this.#live.connected(version >= liveRoundsVersion);
+    const upgraded = this.#live.connected(version >= liveRoundsVersion, version >= channelsVersion);
     for (const watch of upgraded) this.#fail(watch, resync('the node was upgraded', null));
   }
 
@@ -432,6 +444,8 @@ export class Watches {
         // cover that query.
         if (link.leaveFor === undefined) this.#live.onRound(message.set, message.position);
         return;
+      case 'presence':
+        return this.#live.onPresence(message);
       case 'watch-ended':
         return this.#onEnded(link, message, nowMs);
       case 'error':
@@ -477,6 +491,7 @@ export class Watches {
   #onProgress({ through, watches, altered }: Extract<ServerMessage, { type: 'progress' }>): void {
     for (const number of watches) {
       const watch = this.#watches.get(number);
+      if (watch === undefined) this.#live.onProgress(number, through);
       if (watch === undefined || through <= watch.through) continue;
       watch.misses = 0;
       const changes = complete(watch, through);

@@ -1,6 +1,6 @@
 import type { ClientId, ClusterId, RandomState, Result } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/language';
-import type { ClientCodec, MemberAddress, TypedAnswer, WatchedChange } from '@kimberlite/wire/client';
+import type { ClientCodec, MemberAddress, PresenceUpdate, TypedAnswer, WatchedChange } from '@kimberlite/wire/client';
 import type { CallFailure } from './failure.ts';
 import type { ClientTiming } from './limits.ts';
 import type { CallId, CallResult, SessionInput, SessionOptions, SessionOutput } from './session-types.ts';
@@ -73,8 +73,11 @@ export type WatchInput =
       /** Leaves out the batches that only report progress, and reports `isAltered` instead. */
       readonly isQuiet?: boolean;
     }
-  /** The consumer took a batch, which frees buffer capacity for another. */
-  | { readonly type: 'taken'; readonly watch: WatchId }
+  /**
+   * The consumer took a batch, which frees buffer capacity for another. For a subscription to a channel, it instead
+   * sets `presence`: the subscriber's encoded value, or null for none.
+   */
+  | { readonly type: 'taken'; readonly watch: WatchId; readonly presence?: string | null }
   /** Adds a live query, with a `body` from `encodeQuery` or `encodeQueryCall`. Writes wait for it from now on. */
   | {
       readonly type: 'live';
@@ -85,8 +88,17 @@ export type WatchInput =
       /** Writes do not wait for it. It advances in other rounds, with the tenant's other live queries that may lag. */
       readonly mayLag?: boolean | undefined;
     }
-  /** Starts a live query. `after` is the position of a linearizable read that was made after adding it. */
-  | { readonly type: 'live-start'; readonly watch: WatchId; readonly after: number }
+  /**
+   * Starts a live query. `after` is the position of a linearizable read that was made after adding it. With `since`, it
+   * is a subscription to the channel that its body names, for the messages after that position. Each of its results is
+   * then a batch of messages, and a round may have several.
+   */
+  | {
+      readonly type: 'live-start';
+      readonly watch: WatchId;
+      readonly after: number;
+      readonly since?: number | undefined;
+    }
   /** Ends a watch or a live query. */
   | { readonly type: 'unwatch'; readonly watch: WatchId }
   /**
@@ -120,6 +132,8 @@ export type WatchOutput =
        * batch and needs no `taken`.
        */
       readonly isAltered?: true;
+      /** For a subscription to a channel, whose `changes` are always empty and need no `taken`: who is present. */
+      readonly presence?: PresenceUpdate;
     }
   /**
    * The tenant's live queries have advanced to `position`: those in `results` have a new result, and the others that

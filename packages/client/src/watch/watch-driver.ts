@@ -1,4 +1,4 @@
-import type { WatchedChange } from '@kimberlite/wire/client';
+import type { PresenceUpdate, WatchedChange } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { type CallFailure, closedFailure } from '../session/failure.ts';
 import type { WatchRouter } from '../session/watch-router.ts';
@@ -25,6 +25,8 @@ export interface LiveListener {
   readonly show: (result: LiveAnswer | null, position: number) => () => void;
   /** Called if the node is too old to run this live query. */
   readonly unsupported: () => void;
+  /** For a subscription to a channel: it has had every message up to `through`, and perhaps its presence has changed. */
+  readonly advanced?: (through: number, presence: PresenceUpdate | undefined) => void;
   readonly failed: (why: CallFailure) => void;
 }
 
@@ -109,8 +111,13 @@ export class WatchDriver {
     return watch;
   }
 
-  start(watch: WatchId, after: number): void {
-    this.#input({ type: 'live-start', watch, after });
+  /** With `since`, the live query is a subscription to a channel. */
+  start(watch: WatchId, after: number, since?: number): void {
+    this.#input({ type: 'live-start', watch, after, since });
+  }
+
+  setPresence(watch: WatchId, presence: string | null): void {
+    this.#input({ type: 'taken', watch, presence });
   }
 
   /** Whether a settled call must pass through `hold`. */
@@ -162,6 +169,7 @@ export class WatchDriver {
     switch (output.type) {
       case 'changes': {
         const listener = this.#listeners.get(output.watch);
+        this.#live.get(output.watch)?.advanced?.(output.through, output.presence);
         return output.isAltered === true ? listener?.altered?.() : listener?.changes(output.changes, output.through);
       }
       case 'watch-failed': {

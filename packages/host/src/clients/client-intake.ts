@@ -1,4 +1,14 @@
-import { type Caller, type ClientId, commonVersion, describeVersions, isInForce, unreachable } from '@kimberlite/base';
+import {
+  type Caller,
+  callerKey,
+  type ClientId,
+  commonVersion,
+  describeVersions,
+  encodeUtf8,
+  isInForce,
+  replicaId,
+  unreachable,
+} from '@kimberlite/base';
 import {
   branchState,
   type ClientQuery,
@@ -18,6 +28,7 @@ import type { HostOptions } from '../context/host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import { hasLostPeer } from '../monitors/lost-peer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../context/ports.ts';
+import { Presence } from '../presence/presence.ts';
 import { HandoverNotice } from './handover-notice.ts';
 import { LongQueries } from './long-queries.ts';
 import { MessageChecks } from './message-checks.ts';
@@ -26,6 +37,9 @@ import { type SingleCall, whyNotHere, withoutWaiting } from './single-calls.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
 
 const pong = { type: 'progress', through: 0, watches: [], altered: [] } as const;
+
+/** The hex digits of a presence entry's id. 96 bits are too many to find another client id with the same ones. */
+const entryIdLength = 24;
 
 const requestOf = (
   client: ClientId,
@@ -78,6 +92,7 @@ export interface ClientIntakeOptions<State, E = unknown> extends HostContext<Sta
  */
 export class ClientIntake<State, E = unknown> {
   readonly watches: Watches<State>;
+  readonly presence: Presence<State>;
   readonly checks: MessageChecks<State>;
   readonly responses: Responses<State>;
   readonly handover: HandoverNotice<State>;
@@ -120,14 +135,18 @@ export class ClientIntake<State, E = unknown> {
     const [close, flush] = [(connection: ConnectionId) => this.close(connection), () => this.flush()];
     this.responses = new Responses({ host, replica, access, connections, checks, close, flush });
     this.handover = new HandoverNotice(connections, this.responses);
+    const state = (): State | null => {
+      const booted = replica();
+      return booted === undefined ? null : trustedState(booted);
+    };
+    this.presence = this.createPresence(state);
+    host.stateMachine.liveCalls?.usePresence?.((room) => this.presence.presentIn(room));
     this.watches = new Watches({
+      presence: this.presence,
       hasher: host.hasher,
       ports: host.ports,
       feed: host.stateMachine,
-      state: () => {
-        const booted = replica();
-        return booted === undefined ? null : trustedState(booted);
-      },
+      state,
       branch: () => {
         const booted = replica();
         if (booted !== undefined) branchState(booted);
@@ -148,6 +167,33 @@ export class ClientIntake<State, E = unknown> {
       topicsChanged: (topics) => this.watches.topicsChanged(topics),
       shell: host.ports.applied,
     };
+  }
+
+  private createPresence(state: () => State | null): Presence<State> {
+    const { replica, codec, hasher, ports } = this.options;
+    return new Presence({
+      replica,
+      codec,
+      state,
+      network: ports.network,
+      metrics: ports.metrics,
+      peers: () =>
+        this.replica === undefined
+          ? []
+          : membersOf(this.replica.group)
+              .map(replicaId)
+              .filter((id) => id !== replica),
+      nowMs: () => ports.clock.read().monotonicUs / 1_000,
+      setTimer: (afterMs) => ports.timers.set('presence', afterMs),
+      isAllowed: (watch) => this.watches.isAllowed(watch),
+      // The client id depends on the token's identity, and the hash hides it. So no other user can claim this entry.
+      identify: ({ connection, number }) => ({
+        id: hasher(encodeUtf8(`${this.connections.clientOf(connection)} ${number}`)).slice(0, entryIdLength),
+        caller: callerKey(this.access.callerOf(connection), String(connection)),
+      }),
+      waitingBytes: (connection) => ports.clients.waitingBytes(connection),
+      send: (connection, update) => this.responses.send(connection, update),
+    });
   }
 
   applied(applied: AppliedOp<E>): void {
@@ -319,6 +365,10 @@ export class ClientIntake<State, E = unknown> {
         return this.watches.more(connection, message.watch, message.credit);
       case 'live-next':
         return this.watches.nextRound(connection, message.set, message.after, message.credit);
+      case 'presence': {
+        const watch = this.watches.find(connection, message.watch);
+        return watch && this.presence.set(watch, message.attempt, message.value);
+      }
       case 'unwatch':
         return this.watches.close(connection, message.watch);
       case 'status':

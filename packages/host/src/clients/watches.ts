@@ -11,9 +11,10 @@ import type {
 import type { ConnectionId, Ports } from '../context/ports.ts';
 import type { LivePorts } from '../live/live-member.ts';
 import { LiveSets } from '../live/live-sets.ts';
+import type { Presence } from '../presence/presence.ts';
 import { ProgressReport } from '../watches/progress.ts';
 import { TopicWatches } from '../watches/topic-watches.ts';
-import type { Watch, WatchOutlet } from '../watches/watch.ts';
+import { checkedThrough, type Watch, type WatchOutlet } from '../watches/watch.ts';
 import { WatchMemory } from '../watches/watch-memory.ts';
 
 /** Work per event-loop iteration and per round-robin slot, in units of about a microsecond. */
@@ -55,6 +56,8 @@ export interface WatchesOptions<State> extends Pick<LivePorts<State>, 'branch' |
   readonly versionOf: (connection: ConnectionId) => number;
   /** Requests a call of `runSlice`. */
   readonly schedule: () => void;
+  /** Learns about the subscriptions to channels. */
+  readonly presence?: Pick<Presence<State>, 'ran' | 'closed' | 'more'>;
 }
 
 interface Watcher<State> {
@@ -133,6 +136,8 @@ export class Watches<State> {
       join: (watch) => this.join(watch),
       filterBytesMax: (watch) => this.memory.callAllowance(this.watcherOf(watch).filterBytes, watch.reader.topic),
       replaceReader: (watch, reader) => this.replaceReader(watch, reader),
+      replaceGuard: (watch, reader, position) => this.replaceGuard(watch, reader, position),
+      subscriptionRan: (watch) => options.presence?.ran(watch),
     });
   }
 
@@ -151,7 +156,7 @@ export class Watches<State> {
 
   open(connection: ConnectionId, request: WatchRequest, caller?: Caller): void {
     const { watch: number, after, credit, body } = request;
-    this.close(connection, number);
+    this.close(connection, number, true);
     const opened = this.liveCallOf(connection, request, caller);
     if (!opened.ok) return this.refuse(connection, number, opened.error.message);
     const call = opened.value;
@@ -172,6 +177,8 @@ export class Watches<State> {
       number,
       filter: call?.reader ?? this.options.hasher(body),
       call,
+      guard: null,
+      owner: null,
       reader: reader.value,
       status: 'joining',
       sweep: null,
@@ -196,7 +203,7 @@ export class Watches<State> {
   /** Parses a watch request as a live query. The result holds null if the request is a watch of changes instead. */
   private liveCallOf(
     connection: ConnectionId,
-    { set, body }: WatchRequest,
+    { set, body, since }: WatchRequest,
     caller: Caller | undefined,
   ): Result<LiveCall<State> | null, { readonly message: string }> {
     const { liveCalls } = this.options.feed;
@@ -204,8 +211,12 @@ export class Watches<State> {
     if (set === undefined) return ok(liveCalls?.open(body, caller, ranHandler) ?? null);
     if (!isInForce('live-rounds', this.options.versionOf(connection)))
       return err({ message: `a set of live queries needs protocol version ${features['live-rounds']}` });
+    if (since !== undefined && !isInForce('channels', this.options.versionOf(connection)))
+      return err({ message: `a channel needs protocol version ${features.channels}` });
     return (
-      liveCalls?.openInSet(body, caller, ranHandler) ??
+      (since === undefined
+        ? liveCalls?.openInSet(body, caller, ranHandler)
+        : liveCalls?.subscribe?.(body, since, caller, ranHandler)) ??
       err({ message: "this node's state machine has no live queries" })
     );
   }
@@ -222,16 +233,29 @@ export class Watches<State> {
   more(connection: ConnectionId, number: number, credit: number): void {
     const watch = this.byConnection.get(connection)?.watches.get(number);
     if (watch === undefined) return;
+    if (watch.call?.channel !== undefined) return this.options.presence?.more(watch, credit);
     if (watch.call !== null) return this.live.more(watch, credit);
     watch.credit += credit;
     this.reviewedPosition = null;
     if (watch.status === 'parked') this.join(watch);
   }
 
-  close(connection: ConnectionId, number: number): void {
+  find(connection: ConnectionId, number: number): Watch<State> | undefined {
+    return this.byConnection.get(connection)?.watches.get(number);
+  }
+
+  /** Whether a subscription's guard allows it, as far as the changes have been scanned. */
+  isAllowed(watch: Watch<State>): boolean {
+    return watch.call?.channel?.isCurrent === true && !this.live.mustRun(watch);
+  }
+
+  /** With `mayReturn`, the client is expected to open the watch again, perhaps on another node. */
+  close(connection: ConnectionId, number: number, mayReturn = false): void {
     const watcher = this.byConnection.get(connection);
     const watch = watcher?.watches.get(number);
     if (watcher === undefined || watch === undefined) return;
+    this.replaceGuard(watch, null, 0);
+    if (watch.call?.channel !== undefined) this.options.presence?.closed(watch, mayReturn);
     watcher.watches.delete(number);
     watcher.filterBytes -= watch.reader.heapBytes;
     if (watcher.watches.size === 0) this.byConnection.delete(connection);
@@ -246,8 +270,9 @@ export class Watches<State> {
     this.wake(watch.reader.topic);
   }
 
-  connectionClosed(connection: ConnectionId): void {
-    for (const number of this.byConnection.get(connection)?.watches.keys() ?? []) this.close(connection, number);
+  connectionClosed(connection: ConnectionId, mayReturn = true): void {
+    for (const number of this.byConnection.get(connection)?.watches.keys() ?? [])
+      this.close(connection, number, mayReturn);
   }
 
   topicsChanged(topics: ReadonlySet<string>): void {
@@ -324,6 +349,37 @@ export class Watches<State> {
     watcher.filterBytes += addedBytes;
     watch.reader = reader;
     watch.filter = reader;
+    return true;
+  }
+
+  private replaceGuard(watch: Watch<State>, reader: ChangeReader<State> | null, position: number): boolean {
+    const watcher = this.watcherOf(watch);
+    const { topic } = watch.reader;
+    const old = watch.guard;
+    if (old !== null) {
+      old.sweep?.delete(old);
+      old.status = 'closed';
+      watcher.filterBytes -= old.reader.heapBytes;
+      this.memory.remove(topic, old.reader.heapBytes);
+      watch.guard = null;
+    }
+    if (reader === null) return true;
+    const problem = this.memory.sizeProblem(watcher.filterBytes, topic, reader.heapBytes);
+    if (problem !== null) {
+      this.end(watch, 'invalid', null, problem);
+      return false;
+    }
+    watcher.filterBytes += reader.heapBytes;
+    this.memory.add(topic, reader.heapBytes);
+    watch.guard = {
+      ...watch,
+      owner: watch,
+      filter: reader,
+      reader,
+      sweep: null,
+      place: { through: position, taken: 0 },
+    };
+    this.join(watch.guard);
     return true;
   }
 
@@ -424,7 +480,13 @@ export class Watches<State> {
 
   /** Checks one watch for progress and schema changes to report. Returns the units of work done. */
   private reviewWatch(state: State, watch: Watch<State>, report: ProgressReport<State>): number {
-    if (watch.call !== null) return this.live.review(watch, state);
+    if (watch.call !== null) {
+      // Report a quiet channel's progress. Its client would otherwise resume from a position that history has lost.
+      const isQuiet = watch.sweep !== null && this.isAllowed(watch);
+      const hasMoved = isQuiet && this.options.feed.movedTo?.(state, watch.reader.topic) !== undefined;
+      if (isQuiet && !hasMoved) report.add(watch, checkedThrough(watch), false);
+      return this.live.review(watch, state);
+    }
     if (watch.sweep === null || this.options.feed.movedTo?.(state, watch.reader.topic) !== undefined) return 0.1;
     const { through } = watch.sweep.placeOf(watch);
     const position = this.options.feed.position(state);
@@ -481,7 +543,7 @@ export class Watches<State> {
   }
 
   private end(watch: Watch<State>, reason: WatchEnded['reason'], oldest: number | null, message: string): void {
-    this.close(watch.connection, watch.number);
+    this.close(watch.connection, watch.number, reason === 'elsewhere');
     this.options.send(watch.connection, { type: 'watch-ended', watch: watch.number, reason, oldest, message });
   }
 }

@@ -57,6 +57,10 @@ export interface LivePorts<State> {
    * the watch and returns false.
    */
   readonly replaceReader: (watch: Watch<State>, reader: ChangeReader<State>) => boolean;
+  /** The same for the filter of the watch's guard, whose verdict holds at `position`. Null removes it. */
+  readonly replaceGuard: (watch: Watch<State>, reader: ChangeReader<State> | null, position: number) => boolean;
+  /** Reports that a subscription to a channel has finished a run. */
+  readonly subscriptionRan: (watch: Watch<State>) => void;
 }
 
 /** Makes the next round run this live query again, and stops looking for changes to its data until then. */

@@ -1,4 +1,5 @@
 import { SegmentUnavailable } from '@kimberlite/base';
+import { checkedThrough } from '../watches/watch.ts';
 import { invalidate, type LiveMember } from './live-member.ts';
 
 /** The most live queries that one step of a round checks for whether they must run again. */
@@ -53,7 +54,9 @@ export class LiveRound<State> {
       if (!member.mustRun && call.isOutdated(this.state)) invalidate(member);
       // Even a stale member's result may hold for this round, if the change that made it stale came after the round's
       // position.
-      const isKnown = (watch.sweep?.placeOf(watch) ?? watch.place).through >= this.position;
+      const isKnown = checkedThrough(watch) >= this.position;
+      const { guard } = watch;
+      if (guard !== null && guard.status !== 'stale' && checkedThrough(guard) < this.position) break;
       if (!member.mustRun && (isKnown || watch.status === 'resting')) continue;
       if (watch.status !== 'stale') break;
       this.due.push(member);
@@ -88,10 +91,10 @@ export class LiveRound<State> {
       .filter(({ watch }) => watch.status !== 'closed');
   }
 
-  /** Ends the current run. */
-  next(tookMs = 0): void {
+  /** Ends the current run. With null, it causes no pause before the next round. */
+  next(tookMs: number | null = 0): void {
     this.finished += 1;
-    this.longestRunMs = Math.max(this.longestRunMs ?? 0, tookMs);
+    if (tookMs !== null) this.longestRunMs = Math.max(this.longestRunMs ?? 0, tookMs);
     this.runStartedMs = null;
     this.memoryBytes = 0;
     this.hadSlowSlice = false;

@@ -3,8 +3,9 @@ import type { Account } from '@kimberlite/base/internal';
 import { queryRunMsMax } from '@kimberlite/vsr';
 import type { LiveCall, LiveRun } from '@kimberlite/wire';
 import type { ConnectionId } from '../context/ports.ts';
+import { checkedThrough } from '../watches/watch.ts';
 import { LiveBases } from './live-bases.ts';
-import type { LiveMember, LivePorts } from './live-member.ts';
+import { invalidate, type LiveMember, type LivePorts } from './live-member.ts';
 import { LiveRound } from './live-round.ts';
 
 /** The first and the longest delay before a failed call runs again without a change. */
@@ -204,27 +205,33 @@ export class LiveSet<State> {
       return [...own, ...others(countMax - own.length)];
     };
     round.runStartedMs ??= nowMs;
-    const slice = member.call.advance({
+    const { watch, call } = member;
+    const slice = call.advance({
       state: round.state,
       isNewest: round.state === newest,
-      filterBytesMax: this.ports.filterBytesMax(member.watch),
+      filterBytesMax: this.ports.filterBytesMax(watch),
       waiting,
       nowMs,
       exceededMs: nowMs - round.runStartedMs > queryRunMsMax ? queryRunMsMax : undefined,
+      quietThrough: checkedThrough(watch),
+      guardThrough: watch.guard === null ? Number.POSITIVE_INFINITY : checkedThrough(watch.guard),
     });
+    if (slice.part !== undefined) this.send(watch.number, slice.part, round.position);
     round.memoryBytes = slice.memoryBytes;
     round.hadSlowSlice ||= slice.tookMs >= slowHandlerMs;
     if (slice.run !== null) {
       this.finish(round, member, slice.run, nowMs);
-      round.next(slice.run.tookMs);
+      // A pause lets a query skip states. A channel can skip no message, so a pause would only delay them.
+      round.next(call.channel === undefined ? slice.run.tookMs : null);
     }
-    return Math.max(slice.tookMs, sliceMsMin, (slice.run?.body?.length ?? 0) / sentBytesPerMs);
+    return Math.max(slice.tookMs, sliceMsMin, ((slice.part ?? slice.run?.body)?.length ?? 0) / sentBytesPerMs);
   }
 
   /** Sends a member's result if it is new, and starts to look for changes to what it has read. */
   private finish(round: LiveRound<State>, member: LiveMember<State>, run: LiveRun<State>, nowMs: number): void {
     const { watch } = member;
     if (!this.ports.replaceReader(watch, run.reader)) return;
+    if (run.guard !== undefined && !this.ports.replaceGuard(watch, run.guard, round.position)) return;
     this.stale.delete(member);
     this.bases.set(member, run.basis);
     member.mustRun = false;
@@ -236,8 +243,13 @@ export class LiveSet<State> {
     member.retryAtMs = run.needsRetry ? nowMs + delayMs : Number.POSITIVE_INFINITY;
     member.restUntilMs = nowMs + restMs;
     if (run.needsRetry) this.ports.needReview();
-    if (restMs > 0) watch.status = 'resting';
+    if (watch.guard?.status === 'stale') {
+      // What the guard has read has changed after this round's position.
+      invalidate(member);
+      this.stale.add(member);
+    } else if (restMs > 0) watch.status = 'resting';
     else this.ports.join(watch);
+    if (member.call.channel !== undefined) this.ports.subscriptionRan(watch);
   }
 
   private send(watch: number, body: Uint8Array, through: number): void {

@@ -127,9 +127,10 @@ export class LiveSets<State> {
 
   /** Queues a live query to run again, because the scan of changes has found one that may affect its result. */
   changed(watch: Watch<State>): void {
-    const membership = this.byWatch.get(watch);
+    const membership = this.byWatch.get(watch.owner ?? watch);
     if (membership === undefined) return;
     watch.status = 'stale';
+    if (watch.owner !== null) invalidate(membership.member);
     membership.set.stale.add(membership.member);
     this.enqueue(membership.set);
   }
@@ -150,6 +151,11 @@ export class LiveSets<State> {
     if (member.failures > 0) this.ports.needReview();
     if (watch.status === 'resting' && member.restUntilMs <= nowMs) this.ports.join(watch);
     return 1;
+  }
+
+  /** Whether the live call waits for a run that may change its guard's verdict. */
+  mustRun(watch: Watch<State>): boolean {
+    return this.byWatch.get(watch)?.member.mustRun !== false;
   }
 
   /** The replica has applied an op. */

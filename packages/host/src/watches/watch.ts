@@ -10,6 +10,12 @@ export interface Watch<State> {
   filter: Checksum | ChangeReader<State>;
   /** Set if the watch follows a query or a query function. It is then sent results instead of changes. */
   readonly call: LiveCall<State> | null;
+  /**
+   * Looks for changes to what the guard of a live call has read. It is a watch of its own with the same `call`, so that
+   * it stays in its sweep while the call's other reads change. Its `owner` is the call's watch.
+   */
+  guard: Watch<State> | null;
+  readonly owner: Watch<State> | null;
   /** Picks out the changes that concern this watch. For a live call, each run replaces it. */
   reader: ChangeReader<State>;
   /**
@@ -63,5 +69,9 @@ export interface WatchOutlet<State> {
   readonly rerun: (watch: Watch<State>) => void;
   readonly lose: (watch: Watch<State>, gone: ChangesGone) => void;
 }
+
+/** The position up to which the watch has been checked for changes. */
+export const checkedThrough = <State>(watch: Watch<State>): number =>
+  (watch.sweep?.placeOf(watch) ?? watch.place).through;
 
 export const comparePlaces = (a: ChangePlace, b: ChangePlace): number => a.through - b.through || a.taken - b.taken;

@@ -13,7 +13,7 @@ import { parseFields } from '@kimberlite/language/shapes';
 import type { ExpectedTypes } from '@kimberlite/language/values';
 import { checkedKey } from '../commands/rows/apply-row.ts';
 import { SlicedWork, undoneWritesMax } from '../query/plan/effort.ts';
-import { type Answered, presentSteps } from '../query/query.ts';
+import { type Answered, pastSteps, presentSteps } from '../query/query.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { typesProblem } from '../schema/expected-types.ts';
 import { isUnaltered } from '../schema/replaced-settings.ts';
@@ -27,6 +27,8 @@ export interface Reader {
   readonly tenantId: number;
   /** The state, for resolving the table and column names in a call. Using it is not recorded as a read. */
   readonly state?: ReadState;
+  /** Set if the tables are read as they were at this position. Only `query` may then be used to read them. */
+  readonly at?: number | undefined;
   /** Whether `get` can read from this name. */
   isTable(name: string): boolean;
   /**
@@ -94,14 +96,17 @@ export class PresentQuery {
   answered: Answered | undefined;
   private running: SlicedWork<Answered> | null;
 
-  /** With `isWatched`, the query also records which relations its `with` has followed. Only a live query needs that. */
-  constructor(state: KernelState, query: Query, isWatched = true) {
+  /**
+   * With `isWatched`, the query also records which relations its `with` has followed. Only a live query needs that.
+   * With `at`, it reads the rows of that earlier position.
+   */
+  constructor(state: KernelState, query: Query, isWatched = true, at?: number) {
     const followed: FollowedRelation[] | undefined = isWatched ? query.with && [] : undefined;
     this.source = followed === undefined ? { query } : { query, followed };
     this.running = new SlicedWork((effort) => {
       followed?.splice(0);
       effort.followed = followed;
-      return presentSteps(effort, state, query);
+      return at === undefined ? presentSteps(effort, state, query) : pastSteps(effort, state, query, at);
     });
   }
 

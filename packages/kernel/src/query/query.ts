@@ -295,6 +295,10 @@ export function queryWith(effort: Effort, state: QueryState, asked: Query, lates
 export const presentSteps = (effort: Effort, state: QueryState, asked: Query): Steps<Answered> =>
   steps(state, asked, null, effort);
 
+/** Runs a query on the rows of an earlier position. */
+export const pastSteps = (effort: Effort, state: QueryState, asked: Query, position: number): Steps<Answered> =>
+  steps(state, { ...asked, at: { position } }, state.timestamp, effort);
+
 export const queryPresent = (effort: Effort, state: QueryState, asked: Query): Answered =>
   finish(presentSteps(effort, state, asked), effort);
 

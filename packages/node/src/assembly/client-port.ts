@@ -100,7 +100,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     opened: (connection) => node.host.clientOpened(connection),
     authenticated: (connection, credentials) => node.host.access.authenticated(connection, credentials),
     receive: (connection, frame) => node.host.receiveClientInSteps(connection, frame),
-    closed: (connection) => node.host.clientClosed(connection),
+    closed: (connection, hasLeft) => node.host.clientClosed(connection, hasLeft),
     logger: node.logger,
     metrics: node.metrics,
   });

@@ -63,6 +63,7 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
     pausing: (from, pauseMs) => node.pauses.received(from, pauseMs),
     arrivals: (from) => bulkArrivals(node.timers, () => node.host.peerSending(from)),
     mayFallSilent: () => node.pauses.announceProgress(),
+    connected: (peer) => node.host.peerConnected(peer),
     exited: (peer) => node.host.peerDown(peer),
     groupMismatch: (message) => {
       if (node.fatal === null) node.identity.refuseToFound(message);

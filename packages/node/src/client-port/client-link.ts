@@ -19,6 +19,7 @@ export interface ClientLinkEvents {
 }
 
 export const policyViolation = 1008;
+const goingAway = 1001;
 /** Bytes of memory that a waiting frame takes beside its content. */
 const frameOverheadBytes = 512;
 
@@ -29,6 +30,8 @@ const frameOverheadBytes = 512;
 export class ClientLink {
   readonly id: ConnectionId;
   hasSentFrame = false;
+  /** Whether a browser has closed the connection along with its page. */
+  hasLeft = false;
   /** Null until the token in its first frame, or the lack of one, is accepted. */
   login: Login | null = null;
   /** Set if the connection carries calls to the application's actions. The host then sees none of its frames. */
@@ -73,7 +76,10 @@ export class ClientLink {
     socket.on('ping', countControlFrame).on('pong', countControlFrame);
     // Oversized or malformed frames end here; `close` follows.
     socket.on('error', (error) => events.badFrame(this, error.message));
-    socket.on('close', () => events.ended(this));
+    socket.on('close', (code) => {
+      this.hasLeft = code === goingAway;
+      events.ended(this);
+    });
     // Count raw bytes as a sign of life, because a large message is delivered only when it is complete.
     this.raw.on('data', () => {
       this.silentTicks = 0;

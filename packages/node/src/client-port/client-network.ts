@@ -96,7 +96,8 @@ export interface ClientNetworkOptions {
   readonly congested?: () => void;
   /** Called for each TCP connection. */
   readonly accepted?: () => void;
-  readonly closed: (connection: ConnectionId) => void;
+  /** `hasLeft` means that a browser has closed the connection along with its page. */
+  readonly closed: (connection: ConnectionId, hasLeft: boolean) => void;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
 }
@@ -531,7 +532,7 @@ export class ClientNetwork implements Clients {
     if (!this.links.delete(link.id)) return;
     this.options.metrics.gauge('client_connections', this.links.size);
     link.actions?.close();
-    this.options.closed(link.id);
+    this.options.closed(link.id, link.hasLeft);
   }
 
   private disconnect(link: ClientLink, code: ConnectionErrorCode, message: string): void {

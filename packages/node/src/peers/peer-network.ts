@@ -66,6 +66,8 @@ export interface PeerNetworkOptions {
     /** The connection that carried the peer's last profile has ended. */
     readonly disconnected: (peer: ReplicaId) => void;
   };
+  /** A handshake with a peer has succeeded. */
+  readonly connected?: (peer: ReplicaId) => void;
   /** A peer's process appears to have ended: its connection closed, and its port refuses new ones. */
   readonly exited?: (peer: ReplicaId) => void;
   /** A handshake showed that a node of this cluster lists different replicas. */
@@ -421,6 +423,7 @@ export class PeerNetwork implements Network {
         this.onAccepted(from, link, hello, version, key);
         this.locator.connected(hello, address);
         this.sendProfile();
+        this.options.connected?.(from.replica);
       },
       pausing: (pauseMs) => from && this.options.pausing?.(from.replica, pauseMs),
       arriving: (bytes) => countBytes?.(bytes),

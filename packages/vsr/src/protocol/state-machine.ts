@@ -200,6 +200,8 @@ export interface Present<State> {
   readonly sessions: () => Iterable<SessionInfo>;
   /** An upper bound on the cluster's time, in microseconds since 1970. */
   readonly latestUs: () => number;
+  /** The timestamp that this replica would give to an op now. */
+  readonly nowUs?: () => number;
   /** Receives the number of entries that the query examined, as a measure of work. */
   readonly examined: (entries: number) => void;
   readonly handlers?: Handlers;

@@ -1,5 +1,6 @@
 import { type ClientId, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
 import { latestUs } from '../clock/agreement.ts';
+import { logTimeUs } from '../clock/log-time.ts';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseQuery } from '../core/send.ts';
 import { mustRest, SenderHandlers, senderKey } from '../core/shares.ts';
@@ -210,6 +211,7 @@ function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, waiting: (countMax: num
     handlers: new SenderHandlers(r, query),
     sessions: () => describeSessions(r.clientTable.sessions),
     // Use the time of the capture, because the captured state lacks anything that happened since.
+    nowUs: () => logTimeUs(r),
     latestUs: () => (boundUs ??= Math.min(latestUs(r) - (r.now - takenUs), beforeNextUs(r, at))),
     examined: (entries) => {
       r.reading.answering.examined += entries;

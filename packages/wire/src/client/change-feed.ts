@@ -87,12 +87,19 @@ export interface LiveRun<State> {
    * same basis that are valid for one state become outdated together.
    */
   readonly basis?: string;
+  /**
+   * A filter for the changes that may alter the verdict of the call's guard, or null if none can. It is absent if the
+   * guard did not have to run, and its previous filter then stays.
+   */
+  readonly guard?: ChangeReader<State> | null | undefined;
 }
 
 /** One slice of a run. */
 export interface LiveSlice<State> {
   /** Null while the run needs more slices. */
   readonly run: LiveRun<State> | null;
+  /** Messages of a channel to send now, although the run has more to read. */
+  readonly part?: Uint8Array | undefined;
   /** How long the slice took, including any waiting calls that it ran early. */
   readonly tookMs: number;
   /** Heap bytes that the unfinished run holds. */
@@ -117,11 +124,43 @@ export interface LiveContext<State> {
   readonly exceededMs?: number | undefined;
   /** The monotonic time, as for `awaitsOther`. */
   readonly nowMs?: number;
+  /** No change since the call's last run has matched that run's `reader`, up to this position. */
+  readonly quietThrough?: number;
+  /** The same for the filter of the call's guard. It is infinite if there is no such filter. */
+  readonly guardThrough?: number;
+}
+
+/** What a subscription to a channel adds to a live call. */
+export interface LiveChannel<State> {
+  /** Whether the last run has sent every message up to its position, and the guard allows the subscriber there. */
+  readonly isCurrent: boolean;
+  /** Whether the subscription has ended with an error, and sends nothing more. */
+  readonly isEnded: boolean;
+  /** The channel's name in the module. Null until the guard has allowed the subscriber. */
+  readonly name: string | null;
+  /** Identifies the channel and its parameters on every node. Null if the channel has no presence. */
+  readonly room: string | null;
+  /** The subscriber's `caller.id`. */
+  readonly user: string;
+  /**
+   * Validates presence values of this room, and returns each as its schema outputs it, or else why it is refused. Null
+   * means that they cannot be validated now.
+   */
+  readonly checkPresence: (state: State, values: readonly string[]) => readonly Result<string, string>[] | null;
+}
+
+/** One subscriber that is present in a channel. `value` is encoded text. */
+export interface PresentEntry {
+  readonly id: string;
+  readonly user: string;
+  readonly value: string;
 }
 
 /** A query or a query function that one caller follows. */
 export interface LiveCall<State> {
   readonly tenantId: number;
+  /** Set if the call is a subscription to a channel. */
+  readonly channel?: LiveChannel<State>;
   /** A placeholder filter that selects no changes. It is used until the first run provides the real one. */
   readonly reader: ChangeReader<State>;
   /** Starts or continues a run, for about a millisecond or one run of a handler. */
@@ -164,6 +203,15 @@ export interface LiveCalls<State> {
     caller: Caller | undefined,
     ranHandler?: RanHandler,
   ) => Result<LiveCall<State>, { readonly message: string }>;
+  /** Opens a subscription to a channel, for the messages after `since`. It belongs to a set. Never throws. */
+  readonly subscribe?: (
+    body: Uint8Array,
+    since: number,
+    caller: Caller | undefined,
+    ranHandler?: RanHandler,
+  ) => Result<LiveCall<State>, { readonly message: string }>;
+  /** Tells the functions how to find out who is present in a room. */
+  readonly usePresence?: (presentIn: (room: string) => readonly PresentEntry[]) => void;
   /** A number that changes when the functions are replaced. */
   readonly codeVersion: () => number;
 }

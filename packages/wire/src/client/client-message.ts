@@ -25,7 +25,7 @@ export type ClientMessage =
   /** The client no longer wants this query's answer. Since protocol version 2. */
   | { readonly type: 'cancel-query'; readonly query: number }
   | WatchRequest
-  /** Allows the node to send `credit` more messages for a watch. */
+  /** Allows the node to send `credit` more messages for a watch. For a channel, it counts `presence` messages. */
   | { readonly type: 'watch-more'; readonly watch: number; readonly credit: number }
   | { readonly type: 'unwatch'; readonly watch: number }
   /**
@@ -33,6 +33,12 @@ export type ClientMessage =
    * round of results. It also lets the node send `credit` more rounds. Since protocol version 4.
    */
   | { readonly type: 'live-next'; readonly set: number; readonly after: number; readonly credit: number }
+  /**
+   * Sets the presence value of a channel's subscriber, or removes it with null. `attempt` increases with each connection
+   * of the client, so that nodes can tell its current value from one that an earlier connection left. Since protocol
+   * version 7.
+   */
+  | { readonly type: 'presence'; readonly watch: number; readonly attempt: number; readonly value: string | null }
   /**
    * Asks for the row that `kimberlite status` prints. With `isPing`, from protocol version 6, the answer is an empty
    * `progress`, which costs far less. A browser can neither send nor see a WebSocket's pings.
@@ -56,6 +62,23 @@ export interface WatchRequest {
    * the set's first watch is used. Since protocol version 4.
    */
   readonly set?: number;
+  /**
+   * Makes the live query a subscription to the channel that its body names, for the messages after this position. Its
+   * results are batches of messages, and a round may have several. Since protocol version 7.
+   */
+  readonly since?: number;
+}
+
+/** Changes of who is present in a channel. It takes one credit. Since protocol version 7. */
+export interface PresenceUpdate {
+  readonly type: 'presence';
+  readonly watch: number;
+  /** A JSON list with `[id, user, value]` for each changed entry, and `[id]` for each that has left. */
+  readonly body: Uint8Array;
+  /** The id of the subscriber's own entry. If it is set, `body` lists everyone, and replaces what was sent before. */
+  readonly self?: string;
+  /** Why the subscriber's latest value was refused. */
+  readonly problem?: string;
 }
 
 /** Where a replica of the cluster can be reached, as far as the answering node knows. */
@@ -266,6 +289,7 @@ export type ServerMessage =
    * version 4.
    */
   | { readonly type: 'live-round'; readonly set: number; readonly position: number }
+  | PresenceUpdate
   | WatchEnded
   /**
    * `isLeading`: the sender is the primary, and had replies from a quorum too recently for another to have been

@@ -1,4 +1,4 @@
-import { requestBodyBytesMax, tokenLengthMax } from '@kimberlite/base';
+import { presenceBytesMax, requestBodyBytesMax, tokenLengthMax } from '@kimberlite/base';
 import {
   boolean,
   custom,
@@ -75,7 +75,9 @@ const clientMessages = [
     credit: credit,
     body: requestBody,
     set: optional(natural),
+    since: optional(natural),
   }),
+  object({ type: literal('presence'), watch: natural, attempt: natural, value: nullable(text(presenceBytesMax)) }),
   object({ type: literal('live-next'), set: natural, after: natural, credit: integer(0, watchCreditMax) }),
   object({ type: literal('watch-more'), watch: natural, credit: credit }),
   object({ type: literal('unwatch'), watch: natural }),

@@ -23,4 +23,4 @@ export {
 export { type MissingFeature, needsVersion, newestFeature } from './missing-feature.ts';
 export { decodeKernelOutcomes, decodeOutcomes, isHaltedReply } from './outcomes.ts';
 export { pack, unpack } from '../encoding/msgpack.ts';
-export { encodeQueryCall, type QueryCall } from './query-call.ts';
+export { clockInput, encodeQueryCall, type QueryCall } from './query-call.ts';

@@ -18,6 +18,12 @@ export interface QueryCall {
   readonly token?: string | undefined;
 }
 
+/**
+ * With this input, a call without a name asks for the cluster's time in microseconds. Nodes before protocol version 7
+ * answer with the list of functions.
+ */
+export const clockInput = 'clock';
+
 /** The MessagePack header of a list with three items. */
 const header = 0x93;
 /**

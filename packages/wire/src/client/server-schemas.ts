@@ -245,6 +245,13 @@ const serverMessages = <Row>(row: Schema<Row>) =>
     object({ type: literal('progress'), through: natural, watches: watchNumbers, altered: watchNumbers }),
     object({ type: literal('live-result'), watch: natural, body: bytes }),
     object({ type: literal('live-round'), set: natural, position: natural }),
+    object({
+      type: literal('presence'),
+      watch: natural,
+      body: bytes,
+      self: optional(messageText),
+      problem: optional(messageText),
+    }),
     error,
     object({ type: literal('notice'), position: natural, notice: messageText, message: messageText }),
   ] as const;

@@ -2,10 +2,16 @@ import { type Caller, encodeUtf8, err, type Hasher, ok } from '@kimberlite/base'
 import { type KernelState, validateQuery } from '@kimberlite/kernel';
 import { type LiveCalls, readQueryCall, unpackViews } from '@kimberlite/wire';
 import { callerOf, isInternal } from '../callers/callers.ts';
+import { ChannelRooms } from './channel-rooms.ts';
 import { Audiences, Viewer, type ViewerKeys } from './live-audiences.ts';
+import { Subscription } from './live-channel.ts';
 import { FollowedFunction } from './live-function.ts';
+import { GuardedFunction } from './live-guarded.ts';
 import { FollowedQuery } from './live-query.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
+
+/** The longest parameters of a channel as JSON text. They name a room, and each subscription keeps them. */
+const parametersLengthMax = 1_024;
 
 const unsupported = 'a live query cannot read a system table, or have at, cursor or explain; use a query';
 
@@ -43,11 +49,25 @@ function functionKeys(hasher: Hasher, call: Uint8Array, caller: Caller | undefin
 /** Lets watchers follow queries and the runner's query functions. */
 export function liveCalls(runner: FunctionRunner): LiveCalls<KernelState> {
   const audiences = new Audiences();
+  const rooms = new ChannelRooms();
   return {
+    subscribe: (body, since, caller, ranHandler) => {
+      const call = readQueryCall(body);
+      if (call?.name == null) return err({ message: 'a subscription must name a channel' });
+      const { length } = call.input;
+      if (length <= parametersLengthMax)
+        return ok(new Subscription(runner, rooms, call, { caller, ranHandler }, since));
+      return err({
+        message: `the channel's parameters have ${length} characters; the limit is ${parametersLengthMax}`,
+      });
+    },
+    usePresence: (presentIn) => {
+      runner.presentIn = presentIn;
+    },
     openInSet: (body, caller, ranHandler) => {
       const call = readQueryCall(body);
       const viewer = (keys: typeof queryKeys): Viewer => new Viewer(audiences, keys(runner.hasher, body, caller));
-      if (call !== null) return ok(new FollowedFunction(runner, call, { caller, ranHandler }, viewer(functionKeys)));
+      if (call !== null) return ok(new GuardedFunction(runner, call, { caller, ranHandler }, viewer(functionKeys)));
       const decoded = unpackViews(body);
       if (!decoded.ok) return decoded;
       const query = validateQuery(decoded.value.value);

@@ -1,7 +1,15 @@
 import { changeDetector } from '@kimberlite/adapter';
 import type { Checksum } from '@kimberlite/base';
-import type { KernelError, KernelState, Source } from '@kimberlite/kernel';
-import type { ChangeReader, LiveCall, LiveContext, LiveRun, LiveSlice, WaitingCalls } from '@kimberlite/wire';
+import { type KernelError, type KernelState, queryTooSlow, type Source } from '@kimberlite/kernel';
+import type {
+  ChangeReader,
+  LiveCall,
+  LiveContext,
+  LiveRun,
+  LiveSlice,
+  QueryCall,
+  WaitingCalls,
+} from '@kimberlite/wire';
 import type { Outcome, Reach, Viewer } from './live-audiences.ts';
 import { Definitions } from './live-definitions.ts';
 import { dependenciesOf, wholeTablesOf } from './live-dependencies.ts';
@@ -35,6 +43,11 @@ export interface Ended {
 
 /** Whether the run ended in the handler's own answer. A rejection counts, because all the reads before it succeeded. */
 const isAnswer = (error: KernelError | null): boolean => error === null || error.code === 'FunctionRejected';
+
+export function tooSlow({ tenantId, name }: QueryCall, limitMs: number): KernelError {
+  const message = `function "${name}" did not finish within ${limitMs} ms (queryRunMsMax); read less, or create an index or a projection`;
+  return { ...queryTooSlow({ tenantId, name: '' }, limitMs), message };
+}
 
 /**
  * A query or a query function that one caller follows. It keeps a checksum of its last result, and nothing of the rows.
@@ -117,6 +130,17 @@ export abstract class Followed implements LiveCall<KernelState> {
     const result = work();
     this.runMs += this.runner.sandbox.nowMs() - startedMs;
     return result;
+  }
+
+  /** Ends a run with an answer that depends on no row, because the handler must not run. */
+  protected refuse(answer: Uint8Array, needsRetry: boolean): LiveRun<KernelState> {
+    const checksum = this.runner.hasher(answer);
+    const body = checksum === this.checksum ? null : answer;
+    this.postpone();
+    this.checksum = checksum;
+    this.definitions = null;
+    this.loads = this.currentLoads;
+    return { body, reader: this.reader, needsRetry, tookMs: 0, basis: `refused ${this.loads}` };
   }
 
   private runItself(context: LiveContext<KernelState>): LiveRun<KernelState> | null {

@@ -1,19 +1,14 @@
 import { Work } from '@kimberlite/adapter';
-import { type Caller, err, ok } from '@kimberlite/base';
-import { catchUpTenant, type KernelState, queryTooSlow } from '@kimberlite/kernel';
-import {
-  encodeCallResult,
-  encodeQueryAnswer,
-  type LiveCall,
-  type LiveContext,
-  type QueryCall,
-  type RanHandler,
-} from '@kimberlite/wire';
+import { err, ok } from '@kimberlite/base';
+import { catchUpTenant, type KernelState } from '@kimberlite/kernel';
+import { encodeCallResult, encodeQueryAnswer, type LiveCall, type LiveContext, type QueryCall } from '@kimberlite/wire';
 import { callerOf } from '../callers/callers.ts';
 import type { Viewer } from './live-audiences.ts';
-import { type Ended, Followed } from './live-followed.ts';
+import { type Ended, Followed, tooSlow } from './live-followed.ts';
+import type { Follower } from './live-guard.ts';
 import { Observed, observing } from './live-observed.ts';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from '../queries/run-query.ts';
+import type { CallPart } from '../runner/call.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 
 /**
@@ -23,12 +18,6 @@ import type { FunctionRunner } from '../runner/runner.ts';
 const aheadMs = 4;
 /** The most waiting calls that run along with another, so that they enter the sandbox only once. */
 const aheadCountMax = 31;
-
-/** The client of a live call. */
-interface Follower {
-  readonly caller: Caller | undefined;
-  readonly ranHandler: RanHandler | undefined;
-}
 
 /** A run that has begun. */
 interface Started {
@@ -42,8 +31,8 @@ interface Started {
 
 /** A query function that one caller follows. */
 export class FollowedFunction extends Followed {
-  private readonly call: QueryCall;
-  private readonly follower: Follower;
+  protected readonly call: QueryCall;
+  protected readonly follower: Follower;
   /** The unfinished run, if any. Another live query may have started it early, to share one sandbox entry. */
   private started: Started | null = null;
 
@@ -65,6 +54,21 @@ export class FollowedFunction extends Followed {
     return this.runner.loads;
   }
 
+  /** What to run of the definition. By default, a guard runs as a part of the handler. */
+  protected get part(): CallPart | undefined {
+    return undefined;
+  }
+
+  /** Whether the handler may run before this call's turn, along with another. */
+  protected get mayRunEarly(): boolean {
+    return true;
+  }
+
+  /** Discards the handler's unfinished run, before another starts. */
+  protected restart(): void {
+    this.postpone();
+  }
+
   protected step(context: LiveContext<KernelState>): Ended | null {
     const { state, exceededMs } = context;
     const before = this.startedAt(state);
@@ -74,7 +78,9 @@ export class FollowedFunction extends Followed {
       if (exceededMs !== undefined) run.abandon('QueryTooExpensive');
       const advance = (): QueryRun | null => this.timed(() => run.advance());
       ended =
-        exceededMs === undefined ? observing(run.runsHandler ? [observed] : [], advance) : this.tooSlow(exceededMs);
+        exceededMs === undefined
+          ? observing(run.runsHandler ? [observed] : [], advance)
+          : { result: err(tooSlow(this.call, exceededMs)), sources: [] };
     }
     if (ended === null || ended instanceof UnfinishedRun) return null;
     const { result, sources } = ended;
@@ -104,7 +110,7 @@ export class FollowedFunction extends Followed {
     const { runner } = this;
     const calls = this.worthRunning(waiting(aheadCountMax), state);
     if (!isNewest) catchUpTenant(state, this.tenantId);
-    this.postpone();
+    this.restart();
     const observed = calls.map(({ viewer }) => (viewer?.hasOthers === true ? new Observed() : null));
     const asked = calls.map((call, i) => call.asked(state, observed[i] ?? null)) as [AskedQuery, ...AskedQuery[]];
     const runs = observing(observed, (starts) => runQueries(runner, asked, aheadMs, undefined, starts));
@@ -128,7 +134,7 @@ export class FollowedFunction extends Followed {
     const served = new Set([this.viewer?.audience]);
     for (const next of waiting) {
       // Leave a call that has already started: it may be in the middle of its own round, on another state.
-      if (!(next instanceof FollowedFunction) || next.started !== null) continue;
+      if (!(next instanceof FollowedFunction) || next.started !== null || !next.mayRunEarly) continue;
       const audience = next.viewer?.audience ?? null;
       const isServed = audience !== null && (served.has(audience) || next.viewer?.isServed(state, this.runner.loads));
       if (isServed !== true) calls.push(next);
@@ -138,7 +144,7 @@ export class FollowedFunction extends Followed {
   }
 
   private asked(state: KernelState, observed: Observed | null): AskedQuery {
-    const { call, follower } = this;
+    const { call, follower, part } = this;
     const { caller } = follower;
     const ranHandler = (tookMs: number): void => {
       // Add only the time of the handler's first run. Later runs are already timed as part of their slices.
@@ -146,13 +152,6 @@ export class FollowedFunction extends Followed {
       follower.ranHandler?.(call.tenantId, tookMs);
     };
     const work = new Work('live', call.tenantId, caller);
-    return { state, call, caller, shownCaller: observed?.caller(callerOf(caller)), ranHandler, work };
-  }
-
-  private tooSlow(limitMs: number): QueryRun {
-    const { tenantId, name } = this.call;
-    const { message: _message, ...error } = queryTooSlow({ tenantId, name: '' }, limitMs);
-    const message = `function "${name}" did not finish within ${limitMs} ms (queryRunMsMax); read less, or create an index or a projection`;
-    return { result: err({ ...error, message }), sources: [] };
+    return { state, call, caller, shownCaller: observed?.caller(callerOf(caller)), ranHandler, work, part };
   }
 }

@@ -2,7 +2,7 @@ import { Work } from '@kimberlite/adapter';
 import { err, ok } from '@kimberlite/base';
 import { catchUpTenant, type KernelState, movedProblem, queryTooSlow } from '@kimberlite/kernel';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '@kimberlite/vsr';
-import { encodeQueryAnswer, type QueryCall, readQueryCall } from '@kimberlite/wire';
+import { clockInput, encodeQueryAnswer, type QueryCall, readQueryCall } from '@kimberlite/wire';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 
@@ -181,6 +181,8 @@ export function queryStarter(runner: FunctionRunner): Start {
     present?.examined(answerEntries);
     const moved = movedProblem(state, call.tenantId);
     if (moved !== undefined) return encodeQueryAnswer(err(moved));
+    if (call.name === null && call.input === clockInput)
+      return encode(state, { result: ok(String(present?.nowUs?.() ?? state.timestamp)), sources: [] });
     const asked = started?.asked ?? askedBy(present, state, call);
     const run =
       started?.run ??

@@ -14,7 +14,7 @@ import type { CallerOrVisitor } from '../../context.ts';
 import { callerOf, isInternal, isRevokedIn, readsAllTables } from '../callers/callers.ts';
 import { KnownQueries, PausingReader } from '../runner/pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
-import { type Call, type Ending, notRun } from '../runner/call.ts';
+import { type Call, type CallPart, type Ending, notRun } from '../runner/call.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 
 export interface AskedQuery {
@@ -25,6 +25,9 @@ export interface AskedQuery {
   /** What the handler gets in place of `callerOf(caller)`. */
   readonly shownCaller?: CallerOrVisitor | undefined;
   readonly work: Work;
+  readonly part?: CallPart | undefined;
+  /** The earlier position whose rows to read. Only an `UnfinishedRun` takes it. */
+  readonly at?: number | undefined;
   /**
    * True for a one-time query, as opposed to a live one. Its run may then return an encoded `answer` instead of the
    * result's text, and need not record all it reads in `sources`.
@@ -54,8 +57,10 @@ const missesMax = 2;
  */
 const workFactorMax = 5;
 
-function callOf({ state, call: { tenantId, name, input }, caller, shownCaller, work, isOneOff }: AskedQuery): Call {
+function callOf({ state, call, caller, shownCaller, work, isOneOff, part }: AskedQuery): Call {
+  const { tenantId, name, input } = call;
   return {
+    part,
     kind: 'query',
     tenantId,
     name: name ?? '',
@@ -150,6 +155,7 @@ export class UnfinishedRun {
         ? runner.inlineWorkMax * Math.min(++this.reruns, workFactorMax)
         : Number.POSITIVE_INFINITY;
     const reader = new PausingReader(state, call.tenantId, repeatable && known, workMax);
+    reader.at = asked.at;
     let ending = notRun;
     const guarded = (): Ending | null =>
       runner.guard(() => void (ending = runHandler(runner, asked, reader)), 'query', 0);

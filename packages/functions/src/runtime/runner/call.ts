@@ -4,8 +4,19 @@ import type { CallFailureKind } from '@kimberlite/kernel';
 import type { AnswerMoment } from '@kimberlite/wire';
 import type { CallerOrVisitor } from '../../context.ts';
 import type { CallIdentity } from '../callers/derived-ids.ts';
+import type { Address } from './module-channels.ts';
+
+/** Selects what to run of a definition. A call without one runs the guard and then the handler. */
+export type CallPart =
+  /** The guard alone. For a channel, `noteAddress` first receives where its messages are. */
+  | { readonly type: 'guard'; readonly noteAddress?: (address: Address) => void }
+  /** The handler alone. Its result must reach only callers whom the guard allows. */
+  | { readonly type: 'handler' }
+  /** A channel's presence schema, on these values. The result lists what `checkedPresence` returns for each. */
+  | { readonly type: 'presence'; readonly values: readonly string[] };
 
 export interface Call {
+  readonly part?: CallPart | undefined;
   readonly kind: 'mutation' | 'query';
   readonly tenantId: number;
   readonly name: string;

@@ -43,8 +43,8 @@ export class KnownQueries {
   private uncounted: PresentQuery[] = [];
 
   /** The same query from an earlier run, or else a new one. */
-  find(state: KernelState, query: Query): PresentQuery {
-    return this.byKey.get(keyOf(query)) ?? this.add(new PresentQuery(state, query));
+  find(state: KernelState, query: Query, at: number | undefined): PresentQuery {
+    return this.byKey.get(keyOf(query)) ?? this.add(new PresentQuery(state, query, true, at));
   }
 
   add(run: PresentQuery): PresentQuery {
@@ -75,6 +75,8 @@ export class PausingReader extends StateReader {
   paused: PresentQuery | null = null;
   /** The queries that were read, if they are kept for later runs. */
   readonly asked: Set<PresentQuery> | null;
+  /** Set it before the first read, to read the rows of an earlier position. */
+  at: number | undefined = undefined;
   private readonly known: KnownQueries | null;
   private readonly isWatched: boolean;
   private workLeft: number;
@@ -88,7 +90,8 @@ export class PausingReader extends StateReader {
   }
 
   override query(query: Query): Answered {
-    const run = this.known?.find(this.state, query) ?? new PresentQuery(this.state, query, this.isWatched);
+    const run =
+      this.known?.find(this.state, query, this.at) ?? new PresentQuery(this.state, query, this.isWatched, this.at);
     this.sources.push(run.source);
     this.asked?.add(run);
     const answered = run.answered ?? this.finish(run);

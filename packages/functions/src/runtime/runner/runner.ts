@@ -2,18 +2,20 @@ import { type UsageMeter, Work } from '@kimberlite/adapter';
 import { type Hasher, ok, slowHandlerMs, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
-import type { AnswerMoment } from '@kimberlite/wire';
+import type { AnswerMoment, PresentEntry } from '@kimberlite/wire';
 import { z } from 'zod';
-import type { CallTiming, MutationContext } from '../../context.ts';
+import type { CallTiming } from '../../context.ts';
 import { mutation } from '../../define-functions.ts';
 import { type Functions, isRejection, type Mutation, type Query } from '../../definition.ts';
 import { editionHas } from '../../editions.ts';
+import { guardedParts } from '../../guards.ts';
 import { isAsync } from '../../middleware.ts';
 import { writeAnswer } from './answer-writer.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
 import { type Call, type Ending, notRun } from './call.ts';
 import { denialOf, mayCall, timerCaller } from '../callers/callers.ts';
+import { misuseOf, runChannel } from './channel-call.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
 import { DerivedIds } from '../callers/derived-ids.ts';
 import {
@@ -24,6 +26,7 @@ import {
   resultLengthMax,
   shortened,
 } from '../sandbox/limits.ts';
+import { ModuleChannels } from './module-channels.ts';
 import { ModuleTables } from '../tables/module-tables.ts';
 import { parseInput } from '../input/parse-input.ts';
 import { leaving } from './pausing-reader.ts';
@@ -102,6 +105,12 @@ const heldPart = new Error('a query of the batch is held');
 
 const returnedPromise = (): TypeError => new TypeError('the handler returned a promise; handlers must be synchronous');
 
+function runPart(definition: Mutation | Query, { part }: Call, context: never, input: never): unknown {
+  const parts = part && guardedParts(definition.handler);
+  if (part?.type === 'guard') return parts?.guard(context, input);
+  return parts === undefined ? definition.handler(context, input) : parts.handler(context, input);
+}
+
 function checkSize(result: string, isOfQuery: boolean): void {
   if (result.length <= resultLengthMax) return;
   const [size, unit, limit] = isOfQuery
@@ -138,6 +147,10 @@ export class FunctionRunner {
   readonly coldReads: ColdReads;
   readonly meter: UsageMeter | undefined;
   readonly startedCalls = new StartedCalls();
+  /** @internal */
+  channels: ModuleChannels;
+  /** Lists who is present in a room. The host replaces it. @internal */
+  presentIn: (room: string) => readonly PresentEntry[] = () => [];
   /** The number of modules that have been loaded. */
   loads = 0;
   /** Whether the module's edition retries a timer whose mutation fails. */
@@ -171,6 +184,7 @@ export class FunctionRunner {
   }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
+    this.channels = new ModuleChannels({}, hasher);
     this.meter = meter;
     this.coldReads = new ColdReads(() => sandbox.nowMs(), reads);
     this.inlineWorkMax = workMax;
@@ -183,6 +197,7 @@ export class FunctionRunner {
   load(functions: Functions): void {
     this.functions = new Map(Object.entries(functions));
     this.tables = new ModuleTables(functions);
+    this.channels = new ModuleChannels(functions, this.hasher);
     this.loads += 1;
     this.retriesTimers = editionHas(functions, 'retried-timers');
   }
@@ -368,6 +383,9 @@ export class FunctionRunner {
     // Never start an async handler: the code after its first `await` would run outside the sandbox, without a time
     // limit.
     if (isAsync(definition.handler)) throw returnedPromise();
+    const channel = this.channels.find(definition);
+    const misuse = misuseOf(call, channel);
+    if (misuse !== null) return { result: misuse, failure: 'InvalidCommand' };
     const input = parseInput(definition.input, call.input);
     if (!input.ok) {
       return call.listsFields === true
@@ -379,10 +397,13 @@ export class FunctionRunner {
         runBatch(call, input.value as never, (part) => this.attemptPart(part, session, timestamp)),
         'query',
       );
-    const tx = new Transaction(session, this.find, timestamp, caller, this.sandbox);
+    const tx = new Transaction(session, this, timestamp, caller, this.sandbox);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
-    const returned: unknown = definition.handler(context as unknown as MutationContext, input.value as never);
+    const returned: unknown =
+      channel === undefined
+        ? runPart(definition, call, context as never, input.value as never)
+        : runChannel(this, channel, definition as Query, call, context as never, input.value);
     return encodeReturned(returned, call.kind, call.answersAt);
   }
 

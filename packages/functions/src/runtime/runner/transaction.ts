@@ -1,7 +1,7 @@
 import { type Feature, features, isInForce } from '@kimberlite/base';
 import { convertInput, encodeValue, type TableDefinition, untyped } from '@kimberlite/client/internal';
 import { needsVersion } from '@kimberlite/wire';
-import type { CallTiming, CallerOrVisitor, RevokeOptions, StartOptions } from '../../context.ts';
+import type { CallTiming, CallerOrVisitor, ChannelHandle, RevokeOptions, StartOptions } from '../../context.ts';
 import type { Functions } from '../../definition.ts';
 import { nextCronTime } from '../cron/cron.ts';
 import { parseInput } from '../input/parse-input.ts';
@@ -9,8 +9,13 @@ import type { Sandbox } from '../sandbox/ports.ts';
 import { preparedTable } from '../tables/prepared-table.ts';
 import type { Session } from '../tables/session.ts';
 import { TableHandle } from '../tables/table-handle.ts';
+import { type ModuleChannels, storedMessage } from './module-channels.ts';
 
-export type FindFunction = (name: string) => Functions[string] | undefined;
+/** What a transaction needs of the loaded module. */
+export interface Module {
+  readonly find: (name: string) => Functions[string] | undefined;
+  readonly channels: ModuleChannels;
+}
 
 const startOptions: readonly string[] = ['attempts', 'backoffMs', 'afterMs', 'at'] satisfies (keyof StartOptions)[];
 
@@ -28,16 +33,16 @@ const opAgeUsMax = 250_000;
 /** A handler's `tx`. `context.ts` has its public types. */
 export class Transaction {
   readonly #session: Session;
-  readonly #find: FindFunction;
+  readonly #module: Module;
   readonly #timestamp: number;
   readonly #caller: CallerOrVisitor;
   readonly #sandbox: Sandbox;
 
-  constructor(session: Session, find: FindFunction, timestamp: number, caller: CallerOrVisitor, sandbox: Sandbox) {
+  constructor(session: Session, module: Module, timestamp: number, caller: CallerOrVisitor, sandbox: Sandbox) {
     this.#sandbox = sandbox;
     this.#caller = caller;
     this.#session = session;
-    this.#find = find;
+    this.#module = module;
     this.#timestamp = timestamp;
   }
 
@@ -49,8 +54,25 @@ export class Transaction {
     this.#session.step(() => this.#session.write({ type: 'Publish', topic, message }));
   }
 
-  send(inbox: string, message: unknown): void {
-    this.#session.step(() => this.#session.write({ type: 'Send', inbox, message }));
+  send(inbox: string, given: unknown): void {
+    this.#session.step(() => {
+      const declared = this.#module.channels.inbox;
+      this.#session.write({ type: 'Send', inbox, message: declared ? storedMessage(declared, given) : given });
+    });
+  }
+
+  channel(definition: object, parameters: unknown): ChannelHandle<unknown> {
+    const session = this.#session;
+    return session.step(() => {
+      const { channels } = this.#module;
+      const channel = channels.find(definition);
+      if (channel === undefined) throw new TypeError('channel: pass a channel that is listed in defineFunctions');
+      const address = channels.addressOf(channel, parameters);
+      const type = 'topic' in address ? 'Publish' : 'Send';
+      const write = (message: unknown): unknown =>
+        session.write({ type, ...address, message: storedMessage(channel, message) });
+      return { publish: (message) => void session.step(() => write(message)) };
+    });
   }
 
   cancel(timer: string): unknown {
@@ -60,7 +82,7 @@ export class Transaction {
   schedule(timer: string, timing: CallTiming, name: string, given?: unknown): unknown {
     return this.#session.step(() => {
       // Check the mutation and its input now, because no caller would see the error when the timer fires.
-      const target = this.#find(name);
+      const target = this.#module.find(name);
       if (target?.kind !== 'mutation') throw new TypeError(`schedule: the module has no mutation named "${name}"`);
       const input = encodeValue(given);
       const parsed = parseInput(target.input, input);
@@ -77,7 +99,7 @@ export class Transaction {
 
   start(name: string, given?: unknown, options: StartOptions = {}): unknown {
     return this.#session.step(() => {
-      const target = this.#find(name);
+      const target = this.#module.find(name);
       if (target?.kind !== 'action') throw new TypeError(`start: the module has no action named "${name}"`);
       const unknown = Object.keys(options).find((option) => !startOptions.includes(option));
       if (unknown !== undefined)

@@ -107,7 +107,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const { name, mapping } = table;
     const key = table.calls.key(given) ?? session.take(checkRow(copyInput(mapping.input({ key: given }).key), 'key'));
     session.ids?.noteGet(name, rowOfFields(key));
-    const stored = reader.table?.(name);
+    const stored = reader.at === undefined ? reader.table?.(name) : undefined;
     if (select !== undefined || stored === undefined) {
       const selected = stored && key instanceof PackedFields ? this.#select(stored, key, select) : undefined;
       if (selected !== undefined) return selected;
