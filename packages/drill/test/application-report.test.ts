@@ -1,12 +1,13 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { withoutSecrets } from '../src/application-report/secrets.ts';
 import { withApplicationReport } from '../src/application-report/summary.ts';
-import type { ApplicationRecord, CallTotals, InvariantRecord, UserCall } from '../src/application/record.ts';
+import type { ApplicationRecord, CallTotals, Commit, InvariantRecord, UserCall } from '../src/application/record.ts';
 import { checkApplication } from '../src/front-end/application.ts';
 import { chooseScenarios, runnableScenarios } from '../src/front-end/flags.ts';
 import { renderPage } from '../src/page/render-page.ts';
 import { describeReport } from '../src/report.ts';
+import { TimerRuns } from '../src/stage/timer-runs.ts';
 
 const call = (startedAt: number, fields: Partial<UserCall> = {}): UserCall => ({
   ...{ user: 0, kind: 'function', name: 'book', input: '', result: '', outcome: 'ok' },
@@ -29,7 +30,7 @@ const violated = (message: string, position: number, calls: readonly UserCall[])
   callsBefore: calls.toSorted((a, b) => a.endedAt - b.endedAt),
 });
 
-const work = { totals: [], repeats: [], problems: [], leads: [] };
+const work = { totals: [], timerRuns: [], repeats: [], problems: [], leads: [] };
 /** A booking of another room every 10 ms, whose position is its time. */
 const others = Array.from({ length: 2000 }, (_, index) =>
   call(index * 10, { input: `{"room":${100 + index}}`, position: index * 10 }),
@@ -97,6 +98,66 @@ test("shows a failover between a row's first and last calls, and takes no count 
   });
   expect(text).toMatch(/0.00 s +#1 .*0.95 s +failover +node 2 .*1.90 s +#6 /s);
   expect(text).not.toContain('{"room":');
+});
+
+describe("a commit that is no user's", () => {
+  /** The trace of a violation at position 5005. `$timers` has these rows at positions 4900 and 5200. */
+  function traced(cause: Commit['cause'], readings: readonly (readonly object[])[], calls: readonly UserCall[] = []) {
+    const runs = new TimerRuns();
+    const row = {
+      dueAt: 5_000_000,
+      scheduledAt: 0,
+      runs: 0,
+      lastRunAt: 5_005_000,
+      lastPosition: null,
+      lastError: null,
+    };
+    for (const [index, rows] of readings.entries()) {
+      const position = 4900 + 300 * index;
+      runs.observe(
+        rows.map((each) => ({ ...row, ...each })),
+        { position, timestamp: 1000 * position, at: position },
+      );
+    }
+    const invariant = violated('{"lot":"vase"}', 5005, [...others, ...calls]);
+    const violation = { ...invariant.violation, commit: { at: 5005, cause, changes: 'update lots {"lot":"vase"}' } };
+    const { text, page } = reported({
+      invariants: [{ ...invariant, violation }],
+      work: { ...work, timerRuns: runs.all },
+    });
+    return { page, marked: text.match(/(?<=^ +)[>?] .*/gm)?.map((line) => line.replace(/ +[\d.]+ s|(?<= ) +/g, '')) };
+  }
+  const commit = '> commit update lots {"lot":"vase"}';
+
+  test('is found among a thousand timers of one command', () => {
+    const names = [...Array.from({ length: 1000 }, (_, index) => `close:${index}`), 'close:vase'];
+    const { marked, page } = traced('timer', [[], names.map((timer) => ({ timer, runs: 1, lastPosition: 5005 }))]);
+    expect(marked).toEqual(expect.arrayContaining(['> timer close:vase', commit]));
+    expect(marked?.length).toBeLessThan(12);
+    expect(page).toContain('close:vase');
+  });
+
+  test('is traced to a timer that has run again since', () => {
+    const other = { timer: 'other', runs: 1, lastPosition: 5100 };
+    const readings = [[{ timer: 'tick' }], [{ timer: 'tick', runs: 3, lastPosition: 5150 }, other]];
+    expect(traced('timer', readings).marked).toEqual(['> timer tick', commit]);
+  });
+
+  test('may be that of a timer that has set itself again, or is gone', () => {
+    const later = { timer: 'later', dueAt: 9e9 };
+    const readings = [[{ timer: 'again' }, { timer: 'gone' }, later], [{ timer: 'again', scheduledAt: 5_005_000 }]];
+    expect(traced('timer', readings).marked).toEqual(['? timer again', '? timer gone', commit]);
+  });
+
+  test.each([
+    ['a call without an answer', { outcome: 'unknown' }],
+    ['an action that made further calls', { position: 5055 }],
+  ] as const)('may be that of %s', (_, fields) => {
+    const { marked } = traced('call', [], [call(4000, { name: 'sell', input: '"vase"', endedAt: 9000, ...fields })]);
+    expect(marked).toEqual(['? #1 user 0 sell "vase"', commit]);
+  });
+
+  test('is marked alone if rows have expired', () => expect(traced('expiry', []).marked).toEqual([commit]));
 });
 
 test('lists the worst of 500 functions first, and keeps all in the page and the JSON', () => {

@@ -167,3 +167,14 @@ test('random values follow from the seed and the user', () => {
 test('routes that differ in an id share a name', () => {
   expect(routeName('GET', '/v1/orders/17/9f0c-aa.pdf')).toBe('GET /v1/orders/:id/:id.pdf');
 });
+
+test('the call that broke an invariant is kept, however many calls ended before the check', () => {
+  const ledger = newLedger();
+  for (let n = 1; n < 3 * kept.recentCalls; n++) {
+    const call = { kind: 'function', name: 'book', outcome: 'ok', position: n, startedAt: n, endedAt: n };
+    ledger.add({ type: 'call', call });
+  }
+  const violation = { at: 20_000, position: 14_000, message: '' };
+  ledger.add({ type: 'invariant', result: { name: 'a', heldAt: 100, violation } });
+  expect(ledger.summary().invariants[0].callsBefore[0].position).toBe(100);
+});

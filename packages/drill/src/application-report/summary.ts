@@ -43,7 +43,7 @@ function summarise(record: ApplicationRecord, startedAt: number): ApplicationRep
   const failedAt = ({ violation }: InvariantResult): number => violation?.position ?? Number.MAX_SAFE_INTEGER;
   const invariants = record.invariants.map((invariant) => {
     const { callsBefore: _, violation, ...rest } = invariant;
-    return { ...rest, violation: violation && { ...violation, ...traceOf(violation, invariant, work.repeats) } };
+    return { ...rest, violation: violation && { ...violation, ...traceOf(violation, invariant, work) } };
   });
   return {
     ...{ file, release, users, seed, moduleError, startedAt, failovers: [] },

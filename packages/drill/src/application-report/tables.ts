@@ -1,7 +1,9 @@
 // Builds the tables that describe an application's drill. The terminal report and the HTML page share them, so that
 // they agree.
-import type { UserCall } from '../application/record.ts';
+import type { Commit, UserCall } from '../application/record.ts';
+import type { TimerRun } from '../application/stage.ts';
 import { type ApplicationReport, type InvariantReport, unfinished } from './summary.ts';
+import type { Marks } from './trace.ts';
 import { milliseconds, seconds, whole } from './units.ts';
 
 export interface FaultSpan {
@@ -18,14 +20,14 @@ export interface Table {
   readonly rows: readonly { readonly cells: readonly string[]; readonly isBad: boolean }[];
 }
 
-/** A call, a forced repeat or a fault before a violation. */
+/** A call, a timer's run, a commit, a forced repeat or a fault before a violation. */
 export interface Step {
   readonly time: string;
   readonly actor: string;
   readonly what: string;
   readonly outcome: string;
   readonly notes: string;
-  readonly mark: 'violation' | 'related' | 'none';
+  readonly mark: 'violation' | 'suspect' | 'related' | 'none';
 }
 
 export interface Explanation {
@@ -166,7 +168,42 @@ const outcomeOf = ({ outcome, code, result }: UserCall): string =>
 
 type Traced = NonNullable<InvariantReport['violation']>;
 
-function stepsOf({ calls, repeats, failedBy }: Traced, events: readonly ClusterEvent[], origin: number): Step[] {
+const markOf = ({ isAtViolation, isSuspect, isRelated }: Marks): Step['mark'] =>
+  isAtViolation ? 'violation' : isSuspect ? 'suspect' : isRelated ? 'related' : 'none';
+
+type TimedStep = Omit<Step, 'time'> & { readonly at: number };
+
+function timerStep(run: TimerRun & Marks): TimedStep {
+  const { at, timer, count, after, position, error } = run;
+  const ended = error === null ? 'ok' : `failed ${error}`;
+  const several = count === 0 ? 'was due, and was cancelled or set again' : `${whole(count)} runs, the last ${ended}`;
+  return {
+    at,
+    actor: 'timer',
+    what: timer,
+    outcome: count === 1 ? ended : several,
+    notes: count === 1 ? `position ${position}` : `positions ${after + 1} to ${position}`,
+    mark: markOf(run),
+  };
+}
+
+const commitCauses: Readonly<Record<Commit['cause'], string>> = {
+  call: 'made by a route, an action or a call that got no answer',
+  timer: 'made by a timer',
+  expiry: 'made by the expiry of rows',
+};
+
+/** The commit that broke the invariant, unless a user's call stands for it. */
+function commitSteps({ commit, position, calls }: Traced): TimedStep[] {
+  if (commit === undefined || calls.some(({ isAtViolation }) => isAtViolation)) return [];
+  const { at, changes: what, cause } = commit;
+  return [
+    { at, actor: 'commit', what, outcome: commitCauses[cause], notes: `position ${position}`, mark: 'violation' },
+  ];
+}
+
+function stepsOf(violation: Traced, events: readonly ClusterEvent[], origin: number): Step[] {
+  const { calls, timerRuns, repeats, failedBy } = violation;
   const ofCalls = calls.map((call, index) => ({
     at: call.startedAt,
     actor: `#${index + 1} user ${call.user}`,
@@ -177,7 +214,7 @@ function stepsOf({ calls, repeats, failedBy }: Traced, events: readonly ClusterE
       milliseconds(call.endedAt - call.startedAt),
       call.overlaps.length > 0 && `overlaps ${call.overlaps.map((other) => `#${other + 1}`).join(' ')}`,
     ),
-    mark: call.isAtViolation ? ('violation' as const) : call.isRelated ? ('related' as const) : ('none' as const),
+    mark: markOf(call),
   }));
   const ofRepeats = repeats.map(({ at, name, input, attempt, before, isRelated }) => ({
     at,
@@ -193,7 +230,7 @@ function stepsOf({ calls, repeats, failedBy }: Traced, events: readonly ClusterE
   const ofEvents = events
     .slice(end - eventsShownMax, end)
     .map((event) => ({ ...event, outcome: '', notes: '', mark: 'none' as const }));
-  return [...ofCalls, ...ofRepeats, ...ofEvents]
+  return [...ofCalls, ...timerRuns.map(timerStep), ...commitSteps(violation), ...ofRepeats, ...ofEvents]
     .sort((a, b) => a.at - b.at)
     .map(({ at, ...step }) => ({ time: at < origin ? 'start' : seconds(at - origin), ...step }));
 }
@@ -226,5 +263,5 @@ export const explanationsOf = (application: ApplicationReport, faults: readonly 
     };
   });
 
-export const markSigns = { violation: '>', related: '*', none: ' ' } as const;
-export const stepsCaption = 'What came before (> has that position, * has matching values):';
+export const markSigns = { violation: '>', suspect: '?', related: '*', none: ' ' } as const;
+export const stepsCaption = 'What came before (> has that position, ? may have it, * has matching values):';

@@ -1,15 +1,21 @@
 // Chooses, from the thousands of calls before a violation, the few that are likely to explain it.
-import type { InvariantRecord, UserCall, Violation } from '../application/record.ts';
-import type { ForcedRepeat } from '../application/stage.ts';
+import { mayWrite } from '../application/recent-calls.ts';
+import type { Commit, InvariantRecord, UserCall, Violation } from '../application/record.ts';
+import type { ForcedRepeat, TimerRun, WorkRecord } from '../application/stage.ts';
 
-export interface TracedCall extends UserCall {
-  /** Whether the call has the position at which the invariant was first seen to fail. */
+/** Why a trace has a call or a timer's run. */
+export interface Marks {
+  /** Whether it has the position at which the invariant was first seen to fail. */
   readonly isAtViolation: boolean;
+  /** Whether it may have made the commit at that position, although that is not known. */
+  readonly isSuspect: boolean;
   /**
-   * Whether the call shares uncommon values, such as an id, with the invariant's message or with the call at the
-   * violation.
+   * Whether it shares uncommon values, such as an id, with the invariant's message or with the call at the violation.
    */
   readonly isRelated: boolean;
+}
+
+export interface TracedCall extends UserCall, Marks {
   /** The other calls of the trace that were in flight with it, by their index. */
   readonly overlaps: readonly number[];
 }
@@ -19,6 +25,7 @@ export interface Trace {
   readonly failedBy: number;
   /** In the order of their starts. */
   readonly calls: readonly TracedCall[];
+  readonly timerRuns: readonly (TimerRun & Marks)[];
   readonly repeats: readonly (ForcedRepeat & { readonly isRelated: boolean })[];
 }
 
@@ -30,6 +37,8 @@ const latestMax = 3;
  * chance.
  */
 const scoreShareMin = 0.7;
+/** How late the estimate of a commit's time may be. The users' steps leave a cluster idle for up to 100 ms. */
+const commitSlackMs = 250;
 
 /**
  * The words and numbers of a text, without the keys of JSON. A value also counts with its key, which is a better match.
@@ -72,9 +81,6 @@ function relatedTo<T>(clue: string, items: readonly T[], textOf: (item: T) => st
   return best.filter((_, index) => index < relatedMax / 2 || index >= best.length - relatedMax / 2);
 }
 
-const mayWrite = ({ kind, name, position, outcome }: UserCall): boolean =>
-  kind === 'route' ? !/^(GET|HEAD) /.test(name) : position !== undefined || outcome === 'unknown';
-
 /**
  * The text by which a call is matched with a message. A read's result is left out, because it may list every row and
  * would match any message.
@@ -83,17 +89,67 @@ const textOf = (call: UserCall): string => (mayWrite(call) ? `${call.input} ${ca
 
 const overlap = (a: UserCall, b: UserCall): boolean => a !== b && a.startedAt < b.endedAt && b.startedAt < a.endedAt;
 
+/**
+ * The calls that may have made a commit whose position none of them has. A route and an unanswered call have no position,
+ * and an action has that of its last call.
+ */
+function suspectsOf(commit: Commit, position: number, calls: readonly UserCall[]): UserCall[] {
+  const inFlight = calls.filter(
+    (call) =>
+      mayWrite(call) &&
+      (call.position ?? Infinity) > position &&
+      call.startedAt <= commit.at &&
+      call.endedAt >= commit.at - commitSlackMs,
+  );
+  const unplaced = inFlight.filter((call) => call.position === undefined);
+  const matching = [unplaced, inFlight].map((some) => relatedTo(commit.changes, some, textOf));
+  return matching.find((some) => some.length > 0) ?? unplaced.slice(-relatedMax);
+}
+
+/** The timers' runs that made the commit at the violation or may have, the related ones, and the latest. */
+function timerRunsOf(
+  { position, message, commit }: Violation,
+  isFinal: boolean,
+  all: readonly TimerRun[],
+): (TimerRun & Marks)[] {
+  const before = all.filter((run) => (run.count === 1 ? run.position <= position : run.after < position));
+  const reached = isFinal || commit?.cause === 'call' ? [] : before.filter((run) => run.position >= position);
+  const exact = reached.filter((run) => run.position === position && run.count > 0);
+  // The row of a timer that ran several times between two readings has only the last position.
+  const isOnlyCause = commit?.cause === 'timer' && reached.length === 1 && reached[0]?.count !== 0;
+  const atViolation = isOnlyCause ? reached : exact;
+  const suspects = commit?.cause === 'timer' ? reached.filter((run) => !atViolation.includes(run)) : [];
+  const named = (runs: readonly TimerRun[]): TimerRun[] => relatedTo(message, runs, ({ timer }) => timer);
+  // One command may run thousands of timers.
+  const few = (runs: readonly TimerRun[]): TimerRun[] => [...new Set([...named(runs), ...runs])].slice(0, relatedMax);
+  const related = named(before);
+  const latest = isFinal ? [] : before.toSorted((a, b) => a.position - b.position).slice(-latestMax);
+  return [...new Set([...few(atViolation), ...few(suspects), ...related, ...latest])]
+    .map((run) => ({
+      ...run,
+      at: atViolation.includes(run) ? (commit?.at ?? run.at) : run.at,
+      isAtViolation: atViolation.includes(run),
+      isSuspect: suspects.includes(run),
+      isRelated: related.includes(run),
+    }))
+    .sort((a, b) => a.at - b.at);
+}
+
 export function traceOf(
-  { position, at, message }: Violation,
+  violation: Violation,
   { callsBefore, isFinal }: InvariantRecord,
-  allRepeats: readonly ForcedRepeat[],
+  { repeats: allRepeats, timerRuns }: Pick<WorkRecord, 'repeats' | 'timerRuns'>,
 ): Trace {
+  const { position, at, message, commit } = violation;
   // Ignore the position of a final invariant's violation. Such an invariant is checked only once, so the position says
   // nothing about the cause.
   const reached = isFinal ? [] : callsBefore.filter((call) => (call.position ?? -1) >= position);
   const failedBy = reached.reduce((first, { endedAt }) => Math.min(first, endedAt), at);
   const before = callsBefore.filter(({ startedAt }) => startedAt <= failedBy);
-  const atViolation = reached.filter((call) => call.position === position && call.outcome === 'ok').slice(0, latestMax);
+  // An action may reject after it has written, and may end with a read at the position of another's commit.
+  const mayBeAtFault = ({ outcome }: UserCall): boolean => (commit ? commit.cause === 'call' : outcome === 'ok');
+  const atViolation = reached.filter((call) => call.position === position && mayBeAtFault(call)).slice(0, latestMax);
+  const suspects = commit?.cause === 'call' && atViolation.length === 0 ? suspectsOf(commit, position, before) : [];
   const races = before.filter((call) =>
     atViolation.some((other) => other.input === call.input && overlap(other, call)),
   );
@@ -105,7 +161,7 @@ export function traceOf(
   );
   const writes = before.filter((call) => mayWrite(call) && (call.position ?? 0) <= position);
   const latest = isFinal && related.size > 0 ? [] : writes.slice(related.size > 0 ? -latestMax : -relatedMax);
-  const calls = [...new Set([...atViolation, ...related, ...checks, ...latest])].sort(
+  const calls = [...new Set([...atViolation, ...suspects, ...related, ...checks, ...latest])].sort(
     (a, b) => a.startedAt - b.startedAt,
   );
 
@@ -119,9 +175,11 @@ export function traceOf(
     calls: calls.map((call) => ({
       ...call,
       isAtViolation: atViolation.includes(call),
+      isSuspect: suspects.includes(call),
       isRelated: related.has(call),
       overlaps: calls.flatMap((other, index) => (overlap(call, other) ? index : [])),
     })),
+    timerRuns: timerRunsOf(violation, isFinal, timerRuns),
     repeats: repeats.sort((a, b) => a.at - b.at).map((repeat) => ({ ...repeat, isRelated: relatedRepeats.length > 0 })),
   };
 }

@@ -1,5 +1,6 @@
 import { unreachable } from '@kimberlite/base';
 import type { LiveEvent, Outline, WorkloadEvent } from './channel.ts';
+import { RecentCalls } from './recent-calls.ts';
 import type {
   ApplicationRecord,
   CallOutcome,
@@ -55,7 +56,7 @@ export class Ledger {
   private readonly totals = new Map<string, Counts>();
   /** For each query, mutation or route, how many calls have thrown since it last answered, and the last of them. */
   private readonly throwing = new Map<string, { readonly calls: number; readonly last: UserCall }>();
-  private readonly recent: UserCall[] = [];
+  private readonly recent = new RecentCalls(kept.recentCalls);
   private readonly failedCalls: UserCall[] = [];
   private readonly live = new Map<string, Mutable<LiveTotals>>();
   private readonly volatile = new Set<string>();
@@ -75,10 +76,10 @@ export class Ledger {
   add(event: WorkloadEvent): void {
     if (event.type === 'call') return this.addCall(event.call);
     if (event.type === 'live') return this.addLive(event.name, event.event);
-    const { name, violation } = event.result;
+    const { name, heldAt, violation } = event.result;
     this.invariants.set(name, event.result);
     if (violation !== null && !this.evidence.has(name))
-      this.evidence.set(name, { at: violation.at, calls: [...this.recent] });
+      this.evidence.set(name, { at: violation.at, calls: this.recent.since(heldAt ?? 0) });
   }
 
   private addCall(call: UserCall): void {
@@ -96,7 +97,7 @@ export class Ledger {
       this.throwing.set(call.name, { calls: (this.throwing.get(call.name)?.calls ?? 0) + 1, last: call });
     if (hasFailed) totals.firstFailure ??= call;
     if (hasFailed && this.failedCalls.length < kept.failedCalls) this.failedCalls.push(call);
-    if (this.recent.push(call) > kept.recentCalls) this.recent.shift();
+    this.recent.add(call);
     // Add the call to any violation that was seen while it ran, because the call that broke an invariant may end after
     // the check.
     for (const { at, calls } of this.evidence.values()) if (call.startedAt < at) calls.push(call);

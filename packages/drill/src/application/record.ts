@@ -72,6 +72,16 @@ export interface LiveTotals {
   readonly longestStandstill: Standstill | null;
 }
 
+/** What was written at one position. */
+export interface Commit {
+  /** An estimate, which is late by as long as the cluster was idle before the check. */
+  readonly at: number;
+  /** `call` is any mutation that a user, a route or an action has called. */
+  readonly cause: 'call' | 'timer' | 'expiry';
+  /** The first few changed rows. */
+  readonly changes: string;
+}
+
 export interface Violation {
   /** The first position at which the invariant was seen to fail. It is exact if `heldAt` is the one before. */
   readonly position: number;
@@ -79,6 +89,8 @@ export interface Violation {
   readonly at: number;
   /** The first few things that the invariant returned. */
   readonly message: string;
+  /** The commit that broke the invariant. Absent unless `position` is exact. */
+  readonly commit?: Commit | undefined;
 }
 
 export interface InvariantResult {
@@ -95,8 +107,8 @@ export interface InvariantResult {
 
 export interface InvariantRecord extends InvariantResult {
   /**
-   * The last few thousand calls that began before the violation was seen, in the order of their ends. Some have later
-   * positions.
+   * The last few thousand calls that began before the violation was seen, and the earlier writes since the invariant
+   * last held, in the order of their ends. Some have later positions.
    */
   readonly callsBefore: readonly UserCall[];
 }

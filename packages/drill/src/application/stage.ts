@@ -118,8 +118,25 @@ export interface ForcedRepeat {
   readonly before: string | null;
 }
 
+/** The runs of one timer between two readings of `$timers`. */
+export interface TimerRun {
+  readonly timer: string;
+  /** When the last one ran, on the clock of `performance.now()`. */
+  readonly at: number;
+  /** 0 if the timer was due, but was cancelled or set again, so that its runs are unknown. */
+  readonly count: number;
+  /** The runs are after this position. */
+  readonly after: number;
+  /** The position of the last run, or that of the reading if `count` is 0. */
+  readonly position: number;
+  /** The error code of the last run. */
+  readonly error: string | null;
+}
+
 export interface WorkRecord {
   readonly totals: readonly WorkTotals[];
+  /** In the order in which they were seen. */
+  readonly timerRuns: readonly TimerRun[];
   /** The first few thousand repeats that the drill forced. */
   readonly repeats: readonly ForcedRepeat[];
   /** Each names failed, stuck or lost work, and fails the drill. */

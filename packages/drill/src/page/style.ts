@@ -91,7 +91,7 @@ h3.part { margin: 2rem 0 0; font-size: 1.15rem; }
 .trace { margin: .4rem 0; padding: 0; list-style: none; }
 .trace li { display: grid; grid-template-columns: .8rem 4rem 6rem minmax(0, 1fr) 17rem; gap: 0 .6rem; align-items: baseline;
   padding: .3rem .5rem; border-top: 1px solid var(--rule); }
-.trace .violation { background: var(--fail-back); } .trace .related { background: var(--paused); }
+.trace .violation { background: var(--fail-back); } .trace :is(.suspect, .related) { background: var(--paused); }
 @media (min-width: 46.01rem) { .application tr > :last-child { width: 35%; } }
 @media (max-width: 60rem) {
   .trace li { grid-template-columns: .8rem 4rem minmax(0, 1fr); }

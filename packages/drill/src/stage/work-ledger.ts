@@ -1,4 +1,5 @@
 import { forcedRepeats, leadsOf, type Runs } from './repeats.ts';
+import { TimerRuns } from './timer-runs.ts';
 import type { WorkRecord, WorkTotals } from '../application/stage.ts';
 
 // Tracks what becomes of an application's timers and started actions. Times are on the cluster's clock, in
@@ -91,6 +92,7 @@ function describe({ kind, name, id, state, error }: Work, fate: Fate, count: num
 
 /** Follows a tenant's timers and started actions through successive readings of `$timers` and `$actions`. */
 export class WorkLedger {
+  readonly timerRuns = new TimerRuns();
   private readonly all = new Map<string, Work>();
 
   observe(actions: readonly ActionRow[], timers: readonly TimerRow[], nowUs: number): void {
@@ -161,6 +163,7 @@ export class WorkLedger {
     }
     return {
       totals: [...totals].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, counts]) => counts),
+      timerRuns: [...this.timerRuns.all],
       repeats: forcedRepeats(runs),
       problems: [...problems.values()],
       leads: leadsOf(runs),

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Database } from '@kimberlite/client';
 import { askWhole } from '@kimberlite/tooling';
+import type { TimerState } from './timer-runs.ts';
 import { type ActionRow, type TimerRow, WorkLedger } from './work-ledger.ts';
 
 const pollMs = 300;
@@ -19,13 +20,15 @@ const stuckMsDefault = 60_000;
 const chainsMsMax = 20_000;
 
 const actionColumns: (keyof ActionRow)[] = ['runId', 'action', 'state', 'startedAt', 'dueAt', 'lastError'];
-const timerColumns: (keyof TimerRow)[] = [
+const timerColumns: (keyof (TimerRow & TimerState))[] = [
   'timer',
   'state',
   'dueAt',
+  'scheduledAt',
   'runs',
   'failures',
   'lastRunAt',
+  'lastPosition',
   'lastError',
   'lastErrorPart',
 ];
@@ -95,8 +98,10 @@ export class WorkWatch {
     const read = (table: string, select: readonly string[]) =>
       askWhole(this.client, { tenantId: this.tenantId, table, select });
     const [timers, actions] = await Promise.all([read('$timers', timerColumns), read('$actions', actionColumns)]);
-    const { timestamp } = timers;
+    const { position, timestamp } = timers;
     if (timestamp !== this.clock.timestamp) this.clock = { timestamp, readAtMs: performance.now() };
     this.ledger.observe(actions.rows as unknown as ActionRow[], timers.rows as unknown as TimerRow[], timestamp);
+    const reading = { position, timestamp, at: this.clock.readAtMs };
+    this.ledger.timerRuns.observe(timers.rows as unknown as TimerState[], reading);
   }
 }

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { redactTokens } from '@kimberlite/base';
-import { connect, type Database } from '@kimberlite/client';
+import { connect, type Database, KimberliteError } from '@kimberlite/client';
 import type { Ask, DrillSide, WorkloadEvent } from '../channel.ts';
 
 /** The drill, as the workload's process sees it. */
@@ -38,13 +38,25 @@ export function show(value: unknown): string {
 /** Formats an invalid value from the workload module for an error message. */
 export const describe = (value: unknown): string => shorten(inspect(value, { depth: 1, breakLength: Infinity }));
 
+/** A connection to the drill's tenant. */
+export interface Reader {
+  readonly client: Database;
+  readonly tenantId: number;
+}
+
+/** Whether a read failed because of the cluster, and not because of the query. */
+export const isPassing = (error: unknown): boolean =>
+  error instanceof KimberliteError &&
+  (error.retryable || ['Timeout', 'SessionEvicted', 'ConnectFailed', 'Unauthenticated'].includes(error.code));
+
+/** The cluster's present position, and the time of its last command. */
+export const readPresent = ({ client, tenantId }: Reader): Promise<{ position: number; timestamp: number }> =>
+  client.query({ tenantId, table: '$tables', limit: 1 });
+
 export type TokenSource = () => Promise<string>;
 
 /** Connects with a user's token, or with one of the target's. */
-export async function connectTo(
-  drill: Drill,
-  source: TokenSource | 'adminToken' | 'visitorToken',
-): Promise<{ client: Database; tenantId: number }> {
+export async function connectTo(drill: Drill, source: TokenSource | 'adminToken' | 'visitorToken'): Promise<Reader> {
   const target = await drill.ask('target');
   const { endpoints, tls, tenantId } = target;
   const token =

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Database, KimberliteError } from '@kimberlite/client';
 import type { Invariant, State } from '@kimberlite/client/workload';
 import type { InvariantResult } from '../record.ts';
-import { describe, type Drill, shorten, show } from './context.ts';
+import { describe, type Drill, isPassing, type Reader, readPresent, shorten, show } from './context.ts';
 import { Activity, callSites, fault, threw, watched } from './faults.ts';
+import { readCommit } from './read-commit.ts';
 
 /** The most rows that an invariant may read at once, because all of them are held in memory. */
 const rowsMax = 1_000_000;
@@ -14,16 +14,6 @@ const shownMax = 3;
 const attemptsMax = 3;
 /** The search for the first bad position may take this long. */
 const narrowMsMax = 10_000;
-
-export interface Reader {
-  readonly client: Database;
-  readonly tenantId: number;
-}
-
-/** Whether a read failed because of the cluster, and not because of the query. */
-const isPassing = (error: unknown): boolean =>
-  error instanceof KimberliteError &&
-  (error.retryable || ['Timeout', 'SessionEvicted', 'ConnectFailed', 'Unauthenticated'].includes(error.code));
 
 /** One invariant, and what its checks have found. */
 export class InvariantCheck {
@@ -40,7 +30,8 @@ export class InvariantCheck {
   /** Checks the current state, unless the invariant has failed before. Rejects if the cluster does not answer. */
   async check(reader: Reader): Promise<void> {
     if (this.result.violation !== null) return;
-    const { position } = await reader.client.query({ tenantId: reader.tenantId, table: '$tables', limit: 1 });
+    const { position, timestamp } = await readPresent(reader);
+    const readAt = this.drill.now();
     const message = await this.evaluate(reader, position);
     const checks = this.result.checks + 1;
     if (message === null) return this.update({ checks, heldAt: position });
@@ -48,6 +39,7 @@ export class InvariantCheck {
     this.update({ checks, violation: { position, message, at } });
     // Ignore a failure to find the exact position, because the history may no longer reach back that far.
     await this.narrow(reader, position, at).catch(() => {});
+    await this.addCommit(reader, (time) => readAt - (timestamp - time) / 1000).catch(() => {});
   }
 
   /** Like `check`, but tries again, and names the invariant if it gives up. */
@@ -76,6 +68,13 @@ export class InvariantCheck {
       else bad = position;
       this.update(message === null ? { heldAt: position } : { violation: { position, message, at } });
     }
+  }
+
+  /** Reads the write that broke the invariant. No user's call has its position if a timer, route or action made it. */
+  private async addCommit(reader: Reader, timeOf: (timestamp: number) => number): Promise<void> {
+    const { heldAt, violation } = this.result;
+    if (violation === null || heldAt !== violation.position - 1) return;
+    this.update({ violation: { ...violation, commit: await readCommit(reader, violation.position, timeOf) } });
   }
 
   private update(change: Partial<InvariantResult>): void {

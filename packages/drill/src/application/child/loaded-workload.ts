@@ -4,10 +4,10 @@ import type { Workload } from '@kimberlite/client/workload';
 import type { LoadedModule } from '@kimberlite/node';
 import type { Outline } from '../channel.ts';
 import type { InvariantResult } from '../record.ts';
-import { connectTo, type Drill } from './context.ts';
+import { connectTo, type Drill, type Reader } from './context.ts';
 import { Crowd } from './crowd.ts';
 import { fault, threw, watched } from './faults.ts';
-import { InvariantCheck, type Reader } from './invariants.ts';
+import { InvariantCheck } from './invariants.ts';
 import { setUp } from './mocks.ts';
 import { lineOf, shapeProblem } from './shape.ts';
 
