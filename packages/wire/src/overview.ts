@@ -208,3 +208,21 @@ export interface NodeTenants {
   readonly total: number;
   readonly tenants: readonly TenantReport[];
 }
+
+/** A channel's subscribers, over all values of its parameters. */
+export interface ChannelReport {
+  readonly tenantId: number;
+  readonly name: string;
+  readonly subscribers: number;
+  /** The subscribers that have set a presence value. */
+  readonly present: number;
+}
+
+/** The body of `GET /channels`, which nodes serve since release 0.7.0. */
+export interface NodeChannels {
+  readonly replica: number;
+  /** The number of channels with subscribers on this node, which may exceed those listed. */
+  readonly total: number;
+  /** Those with the most subscribers, in that order. */
+  readonly channels: readonly ChannelReport[];
+}

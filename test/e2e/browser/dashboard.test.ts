@@ -326,6 +326,34 @@ test('sorts, searches and pages the tenants, with their names as text', async ()
   expect(await overflowPx(page)).toBeLessThanOrEqual(0);
 });
 
+test("sums each tenant's channels over the nodes, and names a node that it cannot count", async () => {
+  expect(await (await fetch(`${adminUrl(1)}/channels`)).json()).toEqual({ replica: 1, total: 0, channels: [] });
+  const page = await visit('', '#summary.good');
+  const headers = { 'access-control-allow-origin': adminUrl(0) };
+  const chat = { tenantId: 1, name: 'chat', subscribers: 600, present: 20 };
+  const answer = (replica: number, response: object) =>
+    page.route(`${adminUrl(replica)}/channels`, (route) => route.fulfill({ headers, ...response }));
+  await answer(0, { json: { total: 2, channels: [{ ...chat, tenantId: 2, name: markup }, chat] } });
+  await answer(1, { json: { total: 2, channels: [chat, { ...chat, tenantId: 2, subscribers: 30 }] } });
+  // A node of release 0.6.0 has neither the route nor any subscriber.
+  await answer(2, { status: 404 });
+  await page.getByRole('link', { name: 'Tenants' }).click();
+  const channels = card(page, 'Channels');
+  await channels.waitFor();
+  expect(await channels.locator('tbody :is(th, td)').allTextContents()).toEqual(
+    [
+      ['chat', '1', '1,200', '40'],
+      [markup, '2', '600', '20'],
+      ['chat', '2', '30', '20'],
+    ].flat(),
+  );
+  expect(await channels.locator('.wait, img').count()).toBe(0);
+  await answer(2, { status: 503, json: {} });
+  await channels.getByText('subscribers of replica 2 are not counted').waitFor();
+  await page.setViewportSize({ width: 375, height: 700 });
+  expect(await overflowPx(page)).toBeLessThanOrEqual(0);
+});
+
 test('says that a custom state machine has no tables', async () => {
   const settings = { machine: writeModules(cluster.directory).v1, logLevel: 'warn' };
   const single = await clusterForTest({ nodes: 1, settings });

@@ -1,4 +1,4 @@
-import { defineFunctions, mutation, query, reject, z } from '@kimberlite/functions';
+import { channel, defineFunctions, mutation, query, reject, z } from '@kimberlite/functions';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { logEventOf } from '../../../packages/operations/src/sysdump/log-event.ts';
 import { shareableMetrics } from '../../../packages/operations/src/sysdump/shareable.ts';
@@ -14,6 +14,7 @@ const range = (length) => Array.from({ length }, (_, i) => i);
 const scan = (tx, text) => tx.table('notes').query({ where: { text: { contains: text } } }).rows.length;
 
 const functions = defineFunctions({
+  room: channel(z.int(), { message: z.string(), presence: z.int() }),
   report: query(z.string(), ({ tx }, text) => {
     scan(tx, text);
     for (const i of range(6)) tx.table('notes').query({ where: { owner: `${text}${i}` } });
@@ -248,4 +249,17 @@ test('a frozen or moving tenant shows its state, and the move its age', async ()
   await expect.poll(age, patiently).toBeGreaterThan(0);
   await db.exec({ ...move, step: 'cancel' });
   await expect.poll(age, patiently).toBe(0);
+});
+
+test("the nodes count a tenant's subscribers by channel, over all parameters", async () => {
+  const tenantId = ++lastId;
+  await db.createTenant({ tenantId, name: `${secret} ${tenantId}` });
+  const subscriptions = [1, 1, 2].map((id) => db.tenant(tenantId).functions().room.subscribe(id));
+  const token = await cluster.token({ role: 'read' });
+  const ask = async (replica) => JSON.parse((await cluster.http('GET', '/channels', token, replica)).body).channels;
+  const channels = async () => (await Promise.all(cluster.replicas.map(ask))).flat();
+  subscriptions[0].setPresence(7);
+  await expect.poll(channels, patiently).toEqual([{ tenantId, name: 'room', subscribers: 3, present: 1 }]);
+  for (const subscription of subscriptions) subscription.close();
+  await expect.poll(channels, patiently).toEqual([]);
 });

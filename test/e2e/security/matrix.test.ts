@@ -315,7 +315,7 @@ const overClientPort = (route) => async (token) => {
 
 it.each(pages)('GET %s', (path, allowed) => expectAllowed(allowed, overHttp('GET', path)));
 
-it.each(['/events', '/overview', '/diagnostics'])('GET %s', (path) =>
+it.each(['/events', '/overview', '/channels', '/diagnostics'])('GET %s', (path) =>
   expectAllowed(ofCluster(read), overHttp('GET', path)),
 );
 

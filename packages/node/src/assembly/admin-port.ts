@@ -2,6 +2,7 @@ import { describeDivergence } from '@kimberlite/wire';
 import type { AdminActions } from '../admin/admin-actions.ts';
 import { AdminHttp } from '../admin/admin-http.ts';
 import { logsRoute } from '../admin/logs-route.ts';
+import { channelsRoute } from '../monitoring/channels-route.ts';
 import { diagnosticRoutes } from '../monitoring/diagnostics/routes.ts';
 import { NodeActions } from '../admin/node-actions.ts';
 import type { NodeParts } from '../monitoring/node-parts.ts';
@@ -71,6 +72,7 @@ export function createAdminHttp(node: NodeAssembly, access: OriginCheck, pages: 
     routes: [
       ...overviewRoutes(parts, node.guard),
       tenantsRoute(parts),
+      channelsRoute(parts),
       releasesRoute(node),
       logsRoute(node.functions.output, node.guard, node.descriptors.sockets.admin, node.config),
       webhookTestRoute(node),

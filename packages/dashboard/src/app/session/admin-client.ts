@@ -1,5 +1,13 @@
 import { withTls } from '@kimberlite/base';
-import type { ClusterEndpoints, LogsBatch, NodeOverview, NodeTenants, ReleaseList, StatusRow } from '@kimberlite/wire';
+import type {
+  ClusterEndpoints,
+  LogsBatch,
+  NodeChannels,
+  NodeOverview,
+  NodeTenants,
+  ReleaseList,
+  StatusRow,
+} from '@kimberlite/wire';
 import { isScopeReported, noteScope, scopeOf, seesCluster } from './token.ts';
 
 const timeoutMs = 2000;
@@ -95,6 +103,10 @@ export class AdminClient {
     return this.get(adminUrl, `/tenants?${query}`);
   }
 
+  channels(adminUrl: string): Promise<Answer<NodeChannels>> {
+    return this.get(adminUrl, '/channels');
+  }
+
   releases(adminUrl: string): Promise<Answer<ReleaseList>> {
     return this.get(adminUrl, '/releases', releasesTimeoutMs);
   }
@@ -145,7 +157,9 @@ export class AdminClient {
       const body = await response.json();
       if ([401, 403].includes(response.status)) return { type: 'refused', reason: String(body.reason) };
       // Check that the response looks like a node's, because another program may have taken over a stopped node's port.
-      const isNode = Array.isArray(body.status?.members ?? body.members ?? body.tenants ?? body.releases);
+      const isNode = Array.isArray(
+        body.status?.members ?? body.members ?? body.tenants ?? body.channels ?? body.releases,
+      );
       return response.ok && isNode ? { type: 'answered', body } : { type: 'silent' };
     } catch {
       return { type: 'silent' };

@@ -1,16 +1,11 @@
-import type { NodeTenants } from '@kimberlite/wire';
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
-import { formatCount, plural } from '../format.ts';
-import { AdminClient, type Answer } from '../session/admin-client.ts';
+import { useState } from 'preact/hooks';
 import type { Survey } from '../session/cluster-survey.ts';
 import { Card } from '../widgets.tsx';
+import { ChannelsCard } from './channels-card.tsx';
+import { Pager, pageRows } from './pager.tsx';
 import { type Sorting, TenantsTable } from './tenants-table.tsx';
-
-const pageRows = 50;
-const periodMs = 5000;
-/** The debounce delay of the search box. Each request makes the node go through all tenants. */
-const typingMs = 150;
+import { usePolled } from './use-polled.ts';
 
 const problems = {
   refused: 'This node has refused the token.',
@@ -18,54 +13,13 @@ const problems = {
   silent: 'This node does not answer, or has not loaded its state.',
 } as const;
 
-/** Polls a node for its list of tenants. The previous answer stays until the next has arrived. */
-function useTenants(token: string | null, adminUrl: string, query: string): Answer<NodeTenants> | null {
-  const [answer, setAnswer] = useState<Answer<NodeTenants> | null>(null);
-  useEffect(() => {
-    const client = new AdminClient(location.origin, token);
-    let isStopped = false;
-    const poll = async (): Promise<void> => {
-      const next = isStopped || document.hidden ? null : await client.tenants(adminUrl, query);
-      if (isStopped) return;
-      if (next !== null) setAnswer(next);
-      setTimeout(poll, periodMs);
-    };
-    setTimeout(poll, typingMs);
-    return () => {
-      isStopped = true;
-    };
-  }, [token, adminUrl, query]);
-  return answer;
-}
-
-interface PagerProps {
-  readonly page: number;
-  readonly total: number;
-  readonly onPage: (page: number) => void;
-}
-
-function Pager({ page, total, onPage }: PagerProps): VNode {
-  const pages = Math.max(1, Math.ceil(total / pageRows));
-  // Use `aria-disabled`, because a disabled button would lose the keyboard's focus.
-  const turn = (label: string, to: number): VNode => (
-    <button type="button" aria-disabled={to < 0 || to >= pages} onClick={() => to >= 0 && to < pages && onPage(to)}>
-      {label}
-    </button>
-  );
-  return (
-    <div class="pager">
-      {turn('Previous', Math.min(page, pages) - 1)}
-      {turn('Next', page + 1)}
-      <span class="quiet">{`Page ${formatCount(page + 1)} of ${formatCount(pages)}`}</span>
-      <span class="quiet end" role="status">
-        {plural(total, 'tenant')}
-      </span>
-    </div>
-  );
+interface Props {
+  readonly survey: Survey;
+  readonly token: string | null;
 }
 
 /** Shows one node's tenants: the primary's, unless the user has chosen another that answers. */
-export function TenantsPage({ survey, token }: { readonly survey: Survey; readonly token: string | null }): VNode {
+function TenantsCard({ survey, token }: Props): VNode {
   const [chosen, setChosen] = useState<number | null>(null);
   const [view, setView] = useState<Sorting & { readonly search: string; readonly page: number }>({
     sort: 'time',
@@ -78,7 +32,8 @@ export function TenantsPage({ survey, token }: { readonly survey: Survey; readon
     nodes.find(({ replica }) => replica === chosen) ?? nodes.find(({ row }) => row?.role === 'primary') ?? nodes[0];
   const { page, ...asked } = view;
   const query = new URLSearchParams({ ...asked, offset: `${page * pageRows}`, limit: `${pageRows}` });
-  const answer = useTenants(token, node?.askedUrl ?? location.origin, `${query}`);
+  const adminUrl = node?.askedUrl ?? location.origin;
+  const answer = usePolled(token, `${adminUrl} ${query}`, (client) => client.tenants(adminUrl, `${query}`));
   return (
     <Card
       title="Tenants"
@@ -110,7 +65,7 @@ export function TenantsPage({ survey, token }: { readonly survey: Survey; readon
             sorting={view}
             onSort={(sorting) => setView({ ...view, ...sorting, page: 0 })}
           />
-          <Pager page={page} total={answer.body.total} onPage={(to) => setView({ ...view, page: to })} />
+          <Pager page={page} total={answer.body.total} noun="tenant" onPage={(to) => setView({ ...view, page: to })} />
         </>
       ) : (
         <p class={answer === null ? 'quiet' : 'wait'}>{answer === null ? 'Loading…' : problems[answer.type]}</p>
@@ -118,3 +73,10 @@ export function TenantsPage({ survey, token }: { readonly survey: Survey; readon
     </Card>
   );
 }
+
+export const TenantsPage = ({ survey, token }: Props): VNode => (
+  <>
+    <TenantsCard survey={survey} token={token} />
+    <ChannelsCard nodes={survey.nodes} token={token} />
+  </>
+);
