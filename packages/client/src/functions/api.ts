@@ -10,7 +10,7 @@ import { subscribe } from './subscription.ts';
  * other members, which must be undefined.
  */
 const isFunctionName = (name: string): boolean =>
-  /^([A-Za-z]|_batch$)/.test(name) && name !== 'then' && name !== 'toJSON';
+  /^([A-Za-z]|_(batch|channel)$)/.test(name) && name !== 'then' && name !== 'toJSON';
 
 /** Creates a live call from an encoded input. */
 type Live = (name: string, input: string, options?: LiveOptions) => unknown;

@@ -68,6 +68,7 @@ export class FunctionCalls {
   readonly #kinds = new Map<string, boolean>([
     ['_schedule', false],
     ['_batch', true],
+    ['_channel', true],
   ]);
   readonly #actions = new Set<string>();
   #learning: Promise<void> | null = null;

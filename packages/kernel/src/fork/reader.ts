@@ -92,6 +92,8 @@ export function catchUpTenant(state: KernelState, tenantId: number): void {
  */
 export class PresentQuery {
   readonly source: Extract<Source, { readonly query: Query }>;
+  /** The earlier position whose rows it reads. */
+  readonly at: number | undefined;
   /** Undefined until it has finished. */
   answered: Answered | undefined;
   private running: SlicedWork<Answered> | null;
@@ -103,6 +105,7 @@ export class PresentQuery {
   constructor(state: KernelState, query: Query, isWatched = true, at?: number) {
     const followed: FollowedRelation[] | undefined = isWatched ? query.with && [] : undefined;
     this.source = followed === undefined ? { query } : { query, followed };
+    this.at = at;
     this.running = new SlicedWork((effort) => {
       followed?.splice(0);
       effort.followed = followed;

@@ -17,7 +17,7 @@ function tagged(_: string, value: unknown): unknown {
   return typeof value === 'string' || typeof value === 'bigint' ? `${typeof value} ${value}` : value;
 }
 
-const keyOf = (query: Query): string => JSON.stringify(query, tagged);
+const keyOf = (query: Query, at: number | undefined): string => JSON.stringify([query, at], tagged);
 
 function copyOf(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
@@ -44,11 +44,11 @@ export class KnownQueries {
 
   /** The same query from an earlier run, or else a new one. */
   find(state: KernelState, query: Query, at: number | undefined): PresentQuery {
-    return this.byKey.get(keyOf(query)) ?? this.add(new PresentQuery(state, query, true, at));
+    return this.byKey.get(keyOf(query, at)) ?? this.add(new PresentQuery(state, query, true, at));
   }
 
   add(run: PresentQuery): PresentQuery {
-    this.byKey.set(keyOf(run.source.query), run);
+    this.byKey.set(keyOf(run.source.query, run.at), run);
     this.uncounted.push(run);
     return run;
   }
@@ -60,7 +60,7 @@ export class KnownQueries {
   tidy(kept: PresentQuery | null): void {
     for (const run of this.uncounted) {
       if (run.answered !== undefined) this.bytes += bytesOf(run.answered);
-      else if (run !== kept) this.byKey.delete(keyOf(run.source.query));
+      else if (run !== kept) this.byKey.delete(keyOf(run.source.query, run.at));
     }
     this.uncounted = kept === null || kept.answered !== undefined ? [] : [kept];
   }
@@ -75,7 +75,7 @@ export class PausingReader extends StateReader {
   paused: PresentQuery | null = null;
   /** The queries that were read, if they are kept for later runs. */
   readonly asked: Set<PresentQuery> | null;
-  /** Set it before the first read, to read the rows of an earlier position. */
+  /** While it is set, the rows of that earlier position are read. */
   at: number | undefined = undefined;
   private readonly known: KnownQueries | null;
   private readonly isWatched: boolean;

@@ -15,6 +15,7 @@ import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
 import { type Call, type Ending, notRun } from './call.ts';
 import { denialOf, mayCall, timerCaller } from '../callers/callers.ts';
+import { auditCall, runAudit } from './channel-audit.ts';
 import { misuseOf, runChannel } from './channel-call.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
 import { DerivedIds } from '../callers/derived-ids.ts';
@@ -83,6 +84,12 @@ const scheduleCall = mutation(
   ({ tx }, { timer, timing, name, input }) => tx.schedule(timer, timing as CallTiming, name, input),
   { role: 'admin' },
 );
+
+const builtIn = new Map<string, Functions[string]>([
+  ['_schedule', scheduleCall],
+  ['_batch', batchCall],
+  ['_channel', auditCall],
+]);
 
 /** The file of a stack frame, without its line and column. */
 const fileOf = (frame: string): string => /([^\s(]+):\d+:\d+\)?$/.exec(frame)?.[1] ?? frame;
@@ -206,7 +213,7 @@ export class FunctionRunner {
   readonly find = (name: string): Functions[string] | undefined => this.functions?.get(name);
 
   private definitionOf(name: string): Functions[string] | undefined {
-    return name === '_schedule' ? scheduleCall : name === '_batch' ? batchCall : this.find(name);
+    return builtIn.get(name) ?? this.find(name);
   }
 
   /** Whether the function needs a higher role than the caller has. */
@@ -217,8 +224,8 @@ export class FunctionRunner {
 
   /** Whether visitors may call the function. */
   isPublic(name: string): boolean {
-    // A batch is always public, because each of its queries is checked when it runs.
-    return name === '_batch' || this.find(name)?.public === true;
+    // The built-in queries are public, because each function that they name is checked when it runs.
+    return this.definitionOf(name)?.public === true;
   }
 
   /**
@@ -397,6 +404,8 @@ export class FunctionRunner {
         runBatch(call, input.value as never, (part) => this.attemptPart(part, session, timestamp)),
         'query',
       );
+    if (definition === auditCall)
+      return runAudit(call, input.value as never, session.reader, (part) => this.attemptPart(part, session, timestamp));
     const tx = new Transaction(session, this, timestamp, caller, this.sandbox);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
