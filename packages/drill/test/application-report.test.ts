@@ -46,7 +46,7 @@ function reported(fields: Partial<ApplicationRecord>, env = {}) {
   };
   const record = {
     ...{ file: 'drill.ts', release: 'r1', users: 8, seed: 1, moduleError: null, work },
-    ...{ totals: [], failedCalls: [], live: [], invariants: [], problems: [], warnings: [] },
+    ...{ totals: [], failedCalls: [], live: [], channels: [], invariants: [], problems: [], warnings: [] },
     ...fields,
   };
   const report = withApplicationReport(cluster, record, 0, env);
@@ -158,6 +158,15 @@ describe("a commit that is no user's", () => {
   });
 
   test('is marked alone if rows have expired', () => expect(traced('expiry', []).marked).toEqual([commit]));
+});
+
+test('names the three checks of a channel in the text, the page and the JSON', () => {
+  const violations = { order: 0, completeness: 2, removal: 0 };
+  const channel = { name: 'chat', subscriptions: 8, messages: 90, removals: 1, gaps: 0, violations };
+  const { text, page, report } = reported({ channels: [{ ...channel, unchecked: ['removal'] }] });
+  for (const form of [text, page])
+    expect(form).toContain('order held · completeness FAILED ×2 · removal not fully checked');
+  expect(report.application.channels).toMatchObject([channel]);
 });
 
 test('lists the worst of 500 functions first, and keeps all in the page and the JSON', () => {

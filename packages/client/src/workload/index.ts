@@ -1,9 +1,10 @@
 // `kimberlite/drill`: what a workload module imports. The drill package runs the module.
+import type { Omittable } from '@kimberlite/base';
 import type { Row } from '@kimberlite/language';
 import type { TableQueryInput } from '../calls/call-types.ts';
 import type { Known } from '../calls/typed-rows.ts';
 import type { FunctionOptions } from '../functions/function-calls.ts';
-import type { AnyFunctions, FunctionsApi } from '../functions/function-types.ts';
+import type { AnyFunctions, FunctionsApi, UntypedCall } from '../functions/function-types.ts';
 import type { None } from '../schema/columns.ts';
 import type { Computing } from '../schema/computed-types.ts';
 import type { TableDefinition } from '../schema/define-table.ts';
@@ -54,11 +55,16 @@ export interface Setup {
   readonly env?: Readonly<Record<string, string>>;
 }
 
+/** In a drill, `subscribe` waits for the guard's verdict. */
+type Subscribing<Call> = Call extends { subscribe(...args: infer Args): infer Subscription }
+  ? { subscribe(...args: Args): Promise<Subscription> }
+  : unknown;
+
 type Calls<Api> = {
   readonly [Name in keyof Api]: Api[Name] extends (...args: infer Args) => infer Result
     ? string extends Name
-      ? (input?: unknown, options?: FunctionOptions) => Result
-      : (...args: Args) => Result
+      ? ((input?: unknown, options?: FunctionOptions) => Result) & Omittable<Subscribing<Required<UntypedCall>>>
+      : ((...args: Args) => Result) & Subscribing<Api[Name]>
     : never;
 };
 
@@ -74,7 +80,10 @@ type LiveCalls<Api> = {
 export interface User<App = AnyFunctions> {
   /** Counts from 0. */
   readonly index: number;
-  /** Calls a function, as the SDK does. */
+  /**
+   * Calls a function, as the SDK does. A channel's `subscribe` resolves once the guard has allowed the user, and returns
+   * the same subscription while that is open. The drill checks what it receives.
+   */
   readonly api: Calls<FunctionsApi<App>>;
   /**
    * Follows a query from the first call on, and returns the result that a page would show now. A user follows its 32

@@ -1,4 +1,11 @@
-import type { ApplicationRecord, CallTotals, InvariantResult, LiveTotals, Violation } from '../application/record.ts';
+import type {
+  ApplicationRecord,
+  CallTotals,
+  ChannelTotals,
+  InvariantResult,
+  LiveTotals,
+  Violation,
+} from '../application/record.ts';
 import type { WorkTotals } from '../application/stage.ts';
 import { withoutSecrets } from './secrets.ts';
 import { type Trace, traceOf } from './trace.ts';
@@ -23,11 +30,15 @@ export interface ApplicationReport
   readonly failovers: readonly { readonly at: number; readonly primary: number }[];
   readonly calls: readonly CallReport[];
   readonly live: readonly (LiveTotals & { readonly stoodStillMs: number })[];
+  readonly channels: readonly ChannelTotals[];
   readonly work: readonly WorkTotals[];
   readonly invariants: readonly InvariantReport[];
 }
 
 export const unfinished = ({ failed, stuck, lost }: WorkTotals): number => failed + stuck + lost;
+
+export const violationsOf = ({ violations }: ChannelTotals): number =>
+  violations.order + violations.completeness + violations.removal;
 
 const durationOf = (span: { readonly startedAt: number; readonly endedAt: number } | null): number =>
   span === null ? 0 : span.endedAt - span.startedAt;
@@ -51,6 +62,7 @@ function summarise(record: ApplicationRecord, startedAt: number): ApplicationRep
     live: record.live
       .map((query) => ({ ...query, stoodStillMs: durationOf(query.longestStandstill) }))
       .sort((a, b) => b.wentBack + b.stale - a.wentBack - a.stale || b.stoodStillMs - a.stoodStillMs),
+    channels: record.channels.toSorted((a, b) => violationsOf(b) - violationsOf(a) || b.messages - a.messages),
     work: work.totals.toSorted((a, b) => unfinished(b) - unfinished(a) || b.finished - a.finished),
     invariants: invariants.sort((a, b) => failedAt(a) - failedAt(b)),
     warnings: [...new Set([...work.leads, ...record.warnings])],

@@ -1,8 +1,8 @@
 // Builds the tables that describe an application's drill. The terminal report and the HTML page share them, so that
 // they agree.
-import type { Commit, UserCall } from '../application/record.ts';
+import type { ChannelCheck, ChannelTotals, Commit, UserCall } from '../application/record.ts';
 import type { TimerRun } from '../application/stage.ts';
-import { type ApplicationReport, type InvariantReport, unfinished } from './summary.ts';
+import { type ApplicationReport, type InvariantReport, unfinished, violationsOf } from './summary.ts';
 import type { Marks } from './trace.ts';
 import { milliseconds, seconds, whole } from './units.ts';
 
@@ -57,8 +57,16 @@ function invariantResult({ violation, checks, isFinal }: InvariantReport): strin
   return isFinal ? 'held at the end' : 'held';
 }
 
+function channelResult({ violations, unchecked }: ChannelTotals): string {
+  const resultOf = (check: ChannelCheck): string => {
+    if (violations[check] > 0) return `${check} FAILED ×${whole(violations[check])}`;
+    return `${check} ${unchecked.includes(check) ? 'not fully checked' : 'held'}`;
+  };
+  return listed(resultOf('order'), resultOf('completeness'), resultOf('removal'));
+}
+
 /** The tables that have rows. */
-export function tablesOf({ invariants, calls, live, work }: ApplicationReport): Table[] {
+export function tablesOf({ invariants, calls, live, channels, work }: ApplicationReport): Table[] {
   const tables: Table[] = [
     {
       title: 'Invariants',
@@ -97,6 +105,14 @@ export function tablesOf({ invariants, calls, live, work }: ApplicationReport): 
             `never went back, ${wasCompared ? 'ended current' : 'end not compared'}`,
         ],
         isBad: wentBack + stale > 0,
+      })),
+    },
+    {
+      title: 'Channels',
+      columns: columnsOf('Channel', ['Subscriptions', 'Messages', 'Removals'], 'Result'),
+      rows: channels.map((each) => ({
+        cells: [each.name, ...[each.subscriptions, each.messages, each.removals].map(whole), channelResult(each)],
+        isBad: violationsOf(each) > 0,
       })),
     },
     {

@@ -1,7 +1,7 @@
 // The calls between the drill and the process that runs a workload module.
 import { errorMessage } from '@kimberlite/base/internal';
 import type { Holder } from './stage.ts';
-import type { InvariantResult, Standstill, UserCall } from './record.ts';
+import type { ChannelCheck, InvariantResult, Standstill, UserCall } from './record.ts';
 
 /** The settings of the workload's process, which it receives as JSON in a command-line argument. */
 export interface Settings {
@@ -42,9 +42,17 @@ export type LiveEvent =
   | { readonly type: 'went-back' | 'stale'; readonly problem: string }
   | { readonly type: 'stood-still'; readonly standstill: Standstill };
 
+/** An event of a subscription to one of the application's channels. */
+export type ChannelEvent =
+  | { readonly type: 'subscribed' | 'removed' | 'gap' }
+  | { readonly type: 'received'; readonly count: number }
+  | { readonly type: 'violation'; readonly check: ChannelCheck; readonly problem: string }
+  | { readonly type: 'unchecked'; readonly checks: readonly ChannelCheck[]; readonly reason: string };
+
 export type WorkloadEvent =
   | { readonly type: 'call'; readonly call: UserCall }
   | { readonly type: 'live'; readonly name: string; readonly event: LiveEvent }
+  | { readonly type: 'channel'; readonly name: string; readonly event: ChannelEvent }
   | { readonly type: 'invariant'; readonly result: InvariantResult };
 
 export type DrillSide = {

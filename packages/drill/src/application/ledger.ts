@@ -1,5 +1,6 @@
 import { unreachable } from '@kimberlite/base';
 import type { LiveEvent, Outline, WorkloadEvent } from './channel.ts';
+import { ChannelLedger } from './channel-ledger.ts';
 import { RecentCalls } from './recent-calls.ts';
 import type {
   ApplicationRecord,
@@ -61,6 +62,7 @@ export class Ledger {
   private readonly live = new Map<string, Mutable<LiveTotals>>();
   private readonly volatile = new Set<string>();
   private readonly liveProblems = new Map<string, string>();
+  private readonly channels = new ChannelLedger();
   private readonly invariants: Map<string, InvariantResult>;
   private readonly evidence = new Map<string, { readonly at: number; readonly calls: UserCall[] }>();
 
@@ -76,6 +78,7 @@ export class Ledger {
   add(event: WorkloadEvent): void {
     if (event.type === 'call') return this.addCall(event.call);
     if (event.type === 'live') return this.addLive(event.name, event.event);
+    if (event.type === 'channel') return this.channels.add(event.name, event.event);
     const { name, heldAt, violation } = event.result;
     this.invariants.set(name, event.result);
     if (violation !== null && !this.evidence.has(name))
@@ -174,7 +177,8 @@ export class Ledger {
     return `no ${ok > 0 ? 'write' : 'call'} of the workload's step has succeeded${lastWas(this.lastUnsuccessful)} (${this.stepPlace})`;
   }
 
-  summary(): Pick<ApplicationRecord, 'totals' | 'failedCalls' | 'live' | 'invariants' | 'problems' | 'warnings'> {
+  summary(): Omit<ApplicationRecord, 'file' | 'release' | 'users' | 'seed' | 'work' | 'moduleError'> {
+    const channels = this.channels.summary();
     const totals = [...this.totals.values()].map((each) => ({
       ...each,
       refusals: Object.fromEntries(each.refusals),
@@ -190,6 +194,7 @@ export class Ledger {
     return {
       totals,
       invariants,
+      channels: channels.totals,
       failedCalls: this.failedCalls,
       live: [...this.live.values()].map((each) =>
         this.volatile.has(each.name) ? { ...each, longestStandstill: null } : each,
@@ -201,6 +206,7 @@ export class Ledger {
             : `the invariant "${name}" fails at position ${violation.position}: ${violation.message}`,
         ),
         ...this.liveProblems.values(),
+        ...channels.problems,
         ...unsuccessful.filter(isBroken).map(neverSucceeded),
         ...[...this.throwing.values()]
           .filter(({ calls }) => calls >= conclusiveCalls)
@@ -213,6 +219,7 @@ export class Ledger {
           ? ["the workload has no invariants, so the application's data was not checked"]
           : []),
         ...unsuccessful.filter((each) => !isBroken(each)).map(neverSucceeded),
+        ...channels.warnings,
         ...[...this.volatile].map(
           (name) =>
             `the live query ${name} was not compared, because each call gives another result; it may read the clock, a random number or a module's variable`,

@@ -72,6 +72,26 @@ export interface LiveTotals {
   readonly longestStandstill: Standstill | null;
 }
 
+/**
+ * `order`: a subscriber receives only what has committed, once and in order. `completeness`: it misses nothing until its
+ * removal. `removal`: it receives nothing that committed while the guard refused it, and its subscription then ends.
+ */
+export type ChannelCheck = 'order' | 'completeness' | 'removal';
+
+export interface ChannelTotals {
+  readonly name: string;
+  readonly subscriptions: number;
+  /** The messages that subscribers received. */
+  readonly messages: number;
+  /** The subscriptions that the guard allowed, and later ended. */
+  readonly removals: number;
+  /** How often a subscriber was told that it had missed messages. That fails no check. */
+  readonly gaps: number;
+  readonly violations: Readonly<Record<ChannelCheck, number>>;
+  /** The checks that could not be made for every message. A warning gives the reason. */
+  readonly unchecked: readonly ChannelCheck[];
+}
+
 /** What was written at one position. */
 export interface Commit {
   /** An estimate, which is late by as long as the cluster was idle before the check. */
@@ -123,6 +143,7 @@ export interface ApplicationRecord {
   /** The first thousand calls that failed. */
   readonly failedCalls: readonly UserCall[];
   readonly live: readonly LiveTotals[];
+  readonly channels: readonly ChannelTotals[];
   readonly invariants: readonly InvariantRecord[];
   readonly work: WorkRecord;
   /** What is wrong with the workload module, with its file and line. */

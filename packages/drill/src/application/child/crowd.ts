@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Workload } from '@kimberlite/client/workload';
 import { fault, threw, watched } from './faults.ts';
+import type { FollowedChannel } from './followed-channel.ts';
 import { type FollowedQuery, quietMs } from './followed-query.ts';
 import { endsOnlyStep } from './outcomes.ts';
 import { RunningUser, type Site } from './user.ts';
@@ -14,6 +15,8 @@ const startingMax = 8;
  * due, an outdated result is noticed later.
  */
 const comparedMax = 32;
+/** The most subscriptions that are checked at once. */
+const checkedMax = 8;
 
 async function inLanes<T>(items: readonly T[], lanes: number, work: (item: T) => Promise<unknown>): Promise<void> {
   const queue = items.values();
@@ -78,6 +81,24 @@ export class Crowd {
     const deadline = now() + hangMs;
     clearInterval(this.comparing);
     await inLanes(this.queries(), comparedMax, (query) => query.checkEnd(deadline));
+  }
+
+  /** Judges what the subscribers have received so far, while the history still has those positions. */
+  checkChannels(): Promise<void> {
+    return inLanes(this.channels(), checkedMax, (channel) => channel.check());
+  }
+
+  /** Waits until the subscribers have caught up with the position that `present` returns. */
+  async checkChannelEnds(present: () => Promise<number>): Promise<void> {
+    const { now, hangMs } = this.site.drill;
+    const channels = this.channels();
+    if (channels.length === 0) return;
+    const [position, deadline] = [await present(), now() + hangMs];
+    await inLanes(channels, checkedMax, (channel) => channel.checkEnd(position, deadline));
+  }
+
+  private channels(): FollowedChannel[] {
+    return this.users.flatMap(({ channels }) => channels.unjudged());
   }
 
   private queries(): FollowedQuery[] {

@@ -4,7 +4,8 @@ import type { Workload } from '@kimberlite/client/workload';
 import type { LoadedModule } from '@kimberlite/node';
 import type { Outline } from '../channel.ts';
 import type { InvariantResult } from '../record.ts';
-import { connectTo, type Drill, type Reader } from './context.ts';
+import { ChannelHistories } from './channel-history.ts';
+import { connectTo, type Drill, type Reader, readPresent } from './context.ts';
 import { Crowd } from './crowd.ts';
 import { fault, threw, watched } from './faults.ts';
 import { InvariantCheck } from './invariants.ts';
@@ -56,12 +57,9 @@ export class LoadedWorkload {
   async startUsers(count: number, seed: number): Promise<void> {
     const { drill, workload } = this;
     const authPath = (workload.authPath ?? '/api/auth').replace(/\/$/, '');
-    const crowd = new Crowd(
-      workload,
-      { drill, seed, authPath, stepPlace: this.placeOf('step'), known: new Set() },
-      count,
-    );
     const [reader, checks] = [await connectTo(drill, 'adminToken'), this.newChecks()];
+    const [stepPlace, histories] = [this.placeOf('step'), new ChannelHistories(reader)];
+    const crowd = new Crowd(workload, { drill, seed, authPath, stepPlace, histories, known: new Set() }, count);
     this.running = { crowd, reader, checks };
     await crowd.start(this.placeOf('start'));
     for (const check of checks.filter(holdsAlways)) await check.insist(reader);
@@ -82,6 +80,7 @@ export class LoadedWorkload {
     await this.checking;
     for (const check of checks) await check.insist(reader);
     await crowd.checkLiveQueries();
+    await crowd.checkChannelEnds(async () => (await readPresent(reader)).position);
     await reportRejections();
   }
 
@@ -110,11 +109,12 @@ export class LoadedWorkload {
   }
 
   private async keepChecking(): Promise<void> {
-    const [{ reader, checks }, { signal }] = [this.started(), this.ending];
+    const [{ crowd, reader, checks }, { signal }] = [this.started(), this.ending];
     while (!signal.aborted) {
       const startedAt = performance.now();
       // Ignore errors, because the cluster may not answer during a fault.
       for (const check of checks.filter(holdsAlways)) await check.check(reader).catch(() => {});
+      await crowd.checkChannels();
       const pauseMs = Math.min(checkPauseMsMax, checkPauseMs + 2 * (performance.now() - startedAt));
       await sleep(pauseMs, undefined, { signal }).catch(() => {});
     }

@@ -1,15 +1,17 @@
-import { KimberliteError, type LiveCall } from '@kimberlite/client';
+import { KimberliteError, type LiveCall, type SubscribeOptions } from '@kimberlite/client';
 import { encodeInput } from '@kimberlite/client/internal';
 import type { User } from '@kimberlite/client/workload';
 import type { UserCall } from '../record.ts';
 import { Accounts } from './accounts.ts';
 import { type Answer, Browser, pathInTenant, RequestError } from './browser.ts';
-import { connectTo, describe, type Drill, show, type TokenSource } from './context.ts';
+import type { ChannelHistories } from './channel-history.ts';
+import { connectTo, describe, type Drill, type Reader, show, type TokenSource } from './context.ts';
 import { Activity, callSites, fault, placeOf } from './faults.ts';
 import { FollowedQuery } from './followed-query.ts';
 import { checkAnswer, type Ending, endingOfError, endingOfValue, routeName, showBody } from './outcomes.ts';
 import { randomFor } from './random.ts';
 import { checkKeys } from './shape.ts';
+import { UserChannels } from './user-channels.ts';
 
 /** The most live queries that one user follows, which is more than a page shows at once. */
 const followedMax = 32;
@@ -25,6 +27,7 @@ export interface Site {
   readonly seed: number;
   readonly authPath: string;
   readonly stepPlace: string;
+  readonly histories: ChannelHistories;
   /**
    * The names of the functions that have answered a call. If such a function is not found later, the workload is not
    * blamed for a wrong name.
@@ -48,6 +51,7 @@ export class RunningUser {
   readonly activity = new Activity();
   /** The user's open live queries, with the least recently used first. */
   readonly followed = new Map<string, FollowedQuery>();
+  readonly channels: UserChannels;
   private readonly site: Site;
   private readonly browser: Browser;
   private token: TokenSource | undefined;
@@ -56,12 +60,11 @@ export class RunningUser {
   constructor(site: Site, index: number) {
     this.site = site;
     this.browser = new Browser(index);
+    this.channels = new UserChannels(site.drill, site.histories, index);
     this.handle = {
       index,
       random: randomFor(site.seed, index),
-      api: byName((name) =>
-        this.offer((input: unknown, options: unknown) => this.call(name, input, options), `api.${name}`),
-      ),
+      api: byName((name) => this.member(name)),
       live: byName((name) => this.offer((input: unknown) => this.follow(name, input), `live.${name}`)),
       fetch: this.offer(async (path, init) => {
         const { body, status, headers } = await this.request(path, init);
@@ -69,6 +72,28 @@ export class RunningUser {
       }),
       ...this.signIns(new Accounts((path, json) => this.request(path, { json }, true), site.authPath, index)),
     };
+  }
+
+  /** The member of `api` for one function or channel. */
+  private member(name: string): unknown {
+    const call = this.offer((input: unknown, options: unknown) => this.call(name, input, options), `api.${name}`);
+    const open = this.offer((input: unknown, options?: SubscribeOptions) => {
+      const about = { kind: 'function', name: `${name}.subscribe`, input: show(input) } as const;
+      return this.channels.subscribe(name, input, options, (work) =>
+        this.recorded(
+          about,
+          async () => work(await this.connected()),
+          () => ({ outcome: 'ok', result: '' }),
+        ),
+      );
+    }, `api.${name}.subscribe`);
+    const subscribe: typeof open = (...args) => {
+      const opening = open(...args);
+      // The SDK's `subscribe` returns no promise, so a step need not await this one. Its failure is recorded.
+      opening.catch(() => {});
+      return opening;
+    };
+    return Object.assign(call, { subscribe });
   }
 
   private signIns(accounts: Accounts): Pick<User, 'signUp' | 'signIn' | 'signInAs' | 'signOut'> {
@@ -153,12 +178,16 @@ export class RunningUser {
     }
   }
 
-  private async functionOf(name: string): Promise<Callable> {
+  private connected(): Promise<Reader> {
     this.connection ??= connectTo(this.site.drill, this.token ?? 'visitorToken').catch((error: unknown) => {
       this.connection = undefined;
       throw error;
     });
-    const { client, tenantId } = await this.connection;
+    return this.connection;
+  }
+
+  private async functionOf(name: string): Promise<Callable> {
+    const { client, tenantId } = await this.connected();
     const found = client.tenant(tenantId).functions()[name];
     if (found === undefined) throw new TypeError(`"${name}" is not a valid name for a function`);
     return found as Callable;
@@ -167,6 +196,7 @@ export class RunningUser {
   private disconnect(): void {
     for (const query of this.followed.values()) query.close();
     this.followed.clear();
+    this.channels.close();
     void this.connection?.then(({ client }) => client.close()).catch(() => {});
     this.connection = undefined;
   }
