@@ -25,7 +25,7 @@ function schemaOf(what: string, given: unknown): z.ZodType {
   throw new TypeError(`${what} must be a zod schema or another Standard Schema.`);
 }
 
-/** The runner answers for a channel, and takes only the guard from its handler. */
+/** The runner lists who is present itself, and calls the handler only for its guard. */
 const nobody = (): never[] => [];
 
 /**

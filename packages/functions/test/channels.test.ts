@@ -1,6 +1,7 @@
 import { fc, test } from '@fast-check/vitest';
+import { decodeQueryAnswer } from '@kimberlite/wire';
 import { expect } from 'vitest';
-import { channel, z } from '../src/index.ts';
+import { channel, mutation, z } from '../src/index.ts';
 import { put } from './live-cluster.ts';
 import { chat, say, sayAndMove, sayIn, tell } from './rooms.ts';
 
@@ -158,6 +159,25 @@ test("each user's subscriptions get that user's inbox, and a token without a sub
     ['FunctionRejected'],
     ['InvalidCommand'],
   ]);
+});
+
+test('a channel keeps its guard if its handler is wrapped', () => {
+  const { subscriber, load, functions } = chat();
+  const { room } = functions;
+  load({ room: { ...room, handler: (...given) => room.handler(...given) } });
+  expect(subscriber('eve').heard()).toEqual(['FunctionRejected']);
+});
+
+test('a deploy that changes the topic of a channel skips none of its new messages', () => {
+  const { cluster, subscriber, load, hosts } = chat();
+  const ann = subscriber('ann', { name: 'news', input: {} });
+  const news = channel(z.object({ lang: z.string().default('en') }), { message: z.string() });
+  load({ news, say: mutation(z.any(), ({ tx }, { texts }) => tx.channel(news, {}).publish(texts[0])) });
+  cluster.write(say('a'));
+  hosts.run(1_500);
+  expect(ann.heard()).toEqual(['a']);
+  const results = ann.messages.filter(({ type }) => type === 'live-result');
+  expect(new Set(results.map(({ body }) => decodeQueryAnswer(body).value.value.timestamp)).size).toBe(2);
 });
 
 test('a query is no channel, a channel is no live query, and an old connection has neither', () => {

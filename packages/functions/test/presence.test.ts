@@ -1,6 +1,8 @@
+import { encodeQueryCall } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
+import { channel, reject, z } from '../src/index.ts';
 import { put } from './live-cluster.ts';
-import { chat } from './rooms.ts';
+import { chat, say } from './rooms.ts';
 
 /** Ann on replica 0 and Bob on replica 1, both present. */
 function pair() {
@@ -143,4 +145,43 @@ test('a channel without presence says so', () => {
   ann.set({ x: 1 });
   hosts.run(100);
   expect(ann.updates()).toMatchObject([{ problem: 'the channel "news" has no presence; give it a presence schema' }]);
+});
+
+test('a subscriber that withholds its rounds loses presence when a deploy refuses it', () => {
+  const { ann, cluster, live, subscriber, load, functions } = pair();
+  cluster.write(put('cy', 1));
+  const cy = subscriber('cy', { credit: 1 });
+  cy.set({ x: 3 });
+  live(500, ann, cy);
+  cluster.write(say('makes it stale'));
+  const guard = ({ caller }) => (caller.id === 'cy' ? reject('Banned') : undefined);
+  load({ room: channel(functions.room.input, { message: z.any(), presence: z.any(), guard }) });
+  const seen = cy.updates().length;
+  ann.set({ x: 7 });
+  live(15_000, ann, cy);
+  expect([cy.updates().length, last(ann)]).toEqual([seen, 'ann:7']);
+});
+
+test('a large update is sent in slices, and reaches everyone', () => {
+  const { cluster, subscriber, hosts } = chat();
+  const names = Array.from({ length: 150 }, (_, i) => `${i}`.padStart(200, '0'));
+  cluster.write(...names.map((name) => put(name, 1)));
+  const all = names.map((name) => subscriber(name));
+  hosts.run(500);
+  for (const each of all) each.set({ x: 1 });
+  const sentBytes = () => all.reduce((sum, { updates }) => sum + updates().at(-1).body.length, 0);
+  hosts.run(5);
+  const early = sentBytes();
+  hosts.run(500);
+  expect(early / sentBytes()).toBeGreaterThan(0.1);
+  expect(early / sentBytes()).toBeLessThan(0.9);
+  expect(new Set(all.map((each) => last(each).split(' ').length))).toEqual(new Set([150]));
+});
+
+test('a watch that is opened again leaves no entry behind', () => {
+  const { ann, bob, live, position } = pair();
+  const body = encodeQueryCall({ tenantId: 1, name: 'news', input: '{}' });
+  bob.post({ type: 'watch', watch: 0, after: 0, credit: 1, body, set: 1, since: position() });
+  live(500, ann);
+  expect(last(ann)).toBe('ann:1');
 });

@@ -1,3 +1,4 @@
+import { createToken, generateSigningKey } from '@kimberlite/auth';
 import { connectFunctions } from '@kimberlite/client/functions';
 import {
   action,
@@ -129,6 +130,37 @@ it("continues through a renewed token, and shows nothing of one user's to the ne
   await client.api.notify('ada');
   await client.api.say('m2');
   expect([own.getSnapshot().messages, texts(subscription)]).toEqual([[], ['m2']]);
+});
+
+it("forgets a user's messages and presence when the token function names another user", async () => {
+  const { db, api, as, page } = await start();
+  const { privateKey: key } = generateSigningKey();
+  let subject = 'ada';
+  const client = await page(() => createToken({ key, subject, role: 'call', tenantId: 1, ttlMs: 2_000 }));
+  const [own, room] = [client.api.notices.subscribe(), client.api.room.subscribe({ id: 1 })];
+  const other = (await as('bob')).room.subscribe({ id: 1 });
+  const loop = own[Symbol.asyncIterator]();
+  room.setPresence({ since: new Date(7) });
+  await own.ready();
+  await api.notify('ada');
+  await expect.poll(() => [own.getSnapshot().messages.length, users(other)]).toEqual([1, ['ada']]);
+  subject = 'bob';
+  await expect.poll(() => own.getSnapshot()).toMatchObject({ status: 'ready', messages: [] });
+  await room.ready();
+  const { position } = await db.tenant(1).functions().notify('bob');
+  expect((await loop.next()).value.position).toBe(position);
+  await expect.poll(() => users(other)).toEqual([]);
+});
+
+it('gives a late loop the whole backlog, and reports a position that the cluster never had', async () => {
+  const { api, as } = await start();
+  const { position: from } = await api.say('before');
+  await api.flood(0);
+  const ada = await as('ada');
+  const [late, ahead] = [from, from + 1_000].map((each) => ada.room.subscribe({ id: 1 }, { from: each }));
+  await late.ready();
+  expect((await late[Symbol.asyncIterator]().next()).value.message.text).toBe('0');
+  await expect(ahead[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'Resync' });
 });
 
 it('resumes after a position, and pauses for a slow loop without losing a message', async () => {

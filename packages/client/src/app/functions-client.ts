@@ -240,7 +240,11 @@ export function functionsClient(
   const api = apiOf<AnyFunctions>(
     { call },
     (name, input, given) => resultsOf(given?.mayLag).live([name, decodeValue(input)], false, signalOf(given)),
-    (name, input, given) => subscriptions.add(name, input, given),
+    (name, input, given) => {
+      // Make the logins notice if the token function names another user, who must not get this one's messages.
+      logins.current.tokens.isPatient = true;
+      return subscriptions.add(name, input, given);
+    },
   );
   const readClock = (): Promise<ClusterClock> =>
     (clock ??= clusterClock(() => logins.current.calls).catch((error) => {

@@ -29,6 +29,7 @@ const finalCodes: readonly ErrorCode[] = [
   'FunctionRejected',
   'InvalidCommand',
   'PermissionDenied',
+  'Resync',
   'Unauthenticated',
 ];
 /** The first and the longest delay before a feed opens again after an error. */
@@ -54,6 +55,8 @@ export class ChannelFeed {
   #open: Open | undefined;
   #retry: Timer | undefined;
   #failures = 0;
+  /** The tag of the topic that the last batch came from. */
+  #topic: number | undefined;
   #presence: string | null | undefined;
   /** Set for `presenceMs` after a value was sent. */
   #pause: Timer | undefined;
@@ -88,7 +91,12 @@ export class ChannelFeed {
           if (result.ok) {
             this.#failures = 0;
             this.through = result.value.position;
-            return this.#listener.batch(JSON.parse(String(answerText(result.value))));
+            const { timestamp: topic } = result.value;
+            const items: FeedItem[] = JSON.parse(String(answerText(result.value)));
+            // A deploy has changed the channel's topic, so the last messages of the former one may be missing.
+            if (topic !== (this.#topic ?? topic)) items.unshift(null);
+            this.#topic = topic;
+            return this.#listener.batch(items);
           }
           const error = errorOf(result.error);
           // The node runs the guard again after an error that may pass.
@@ -108,7 +116,8 @@ export class ChannelFeed {
         .then((result) => {
           const { position } = answerOf(result).answer;
           if (this.#open !== open) return;
-          // A later position would make all of the client's live queries wait for it.
+          // A later position is from before a restore. All of the client's live queries would wait for it.
+          if ((this.through ?? 0) > position) this.#listener.batch([null]);
           watches.start(watch, position, (this.through = Math.min(this.through ?? position, position)));
           this.#sendPresence();
         })
@@ -123,6 +132,11 @@ export class ChannelFeed {
     this.#open = undefined;
     clearTimeout(this.#retry);
     open?.watches.end(open.watch);
+  }
+
+  /** Forgets the position and the presence value, which were another user's. */
+  reset(): void {
+    this.through = this.#presence = undefined;
   }
 
   setPresence(value: string | null): void {

@@ -29,7 +29,7 @@ export interface ChannelSnapshot<Message = unknown> {
   readonly status: 'loading' | 'ready' | 'failed';
   /** The latest messages, oldest first. `keep` says how many. */
   readonly messages: readonly ChannelMessage<Message>[];
-  /** How often messages were missed, because the cluster's history no longer had them. */
+  /** How often messages may have been missed, as when the cluster's history no longer had them. */
   readonly gaps: number;
   /**
    * Why it has failed. `FunctionRejected` means that the guard has refused the subscriber, which ends the subscription.
@@ -103,7 +103,7 @@ export interface ChannelSubscription<T extends ChannelTypes = ChannelTypes>
   /** Resolves once the guard has allowed the subscriber, and rejects if the subscription fails first. */
   ready(): Promise<void>;
   /**
-   * Yields the messages that the snapshot holds, and each further one. Leaving the loop closes the subscription.
+   * Yields each message. The first loop also gets those that have arrived before it, unless a listener has. Leaving the loop closes the subscription.
    * @throws {@link KimberliteError} with `FunctionRejected` if the guard refuses the subscriber, or `Resync` at a gap.
    */
   [Symbol.asyncIterator](): AsyncGenerator<ChannelMessage<T['message']>, undefined>;

@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeUtf8, isNatural, presenceBytesMax } from '@kimberlite/base';
 import { invalidOption } from '../driver/call-options.ts';
+import { subscriber } from '../live/subscribe.ts';
 import { callEach, listen, valueStore } from '../live/value-store.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import { onLeave } from '../watch/on-leave.ts';
@@ -22,8 +23,10 @@ const waitingMax = 10_000;
 export const noMessages: ChannelSnapshot<never> = { status: 'loading', messages: [], gaps: 0, error: undefined };
 export const nobody: PresenceSnapshot<never> = { status: 'loading', present: [], error: undefined };
 
-const gapText =
-  "Some of the channel's messages are no longer in the cluster's history. Read the current state, and subscribe again.";
+const gapText = "Some of the channel's messages were missed. Read the current state, and subscribe again.";
+
+/** Messages in order. Null stands for a gap. */
+type Items = readonly (ChannelMessage | null)[];
 
 /** What a subscription needs of its client. */
 export interface SubscriptionOwner {
@@ -70,7 +73,9 @@ export function subscribe(
   const presence = valueStore<PresenceSnapshot>(nobody);
   const listeners = new Set<(message: unknown, details: ChannelMessage) => void>();
   /** Each loop's function that takes messages and gaps, and learns of the end. */
-  const loops = new Set<(items: readonly (ChannelMessage | null)[]) => void>();
+  const loops = new Set<(items: Items) => void>();
+  /** What has arrived before any loop or listener, for the first loop. */
+  let early: Items | undefined = [];
   let entries = new Map<string, PresenceEntry>();
   let self: string | undefined;
   let calls: FunctionCalls | undefined;
@@ -98,6 +103,7 @@ export function subscribe(
       messages: added.length > 0 && keep > 0 ? messages.concat(added).slice(-keep) : messages,
       gaps: gaps + all.length - added.length,
     } as const;
+    early &&= early[0] === null || early.length > waitingMax ? [null] : early.concat(all);
     callEach(loops, all);
     if (hidden) hidden = next;
     else store.set(next);
@@ -161,7 +167,9 @@ export function subscribe(
   }
 
   function iterate(): AsyncGenerator<ChannelMessage, undefined> {
-    let waiting: readonly (ChannelMessage | null)[] = store.getSnapshot().messages;
+    let waiting: Items = early ?? store.getSnapshot().messages;
+    let user = users;
+    early = undefined;
     let isSlow = false;
     let wake = (): void => {};
     const setSlow = (is: boolean): void => {
@@ -171,18 +179,19 @@ export function subscribe(
       run();
     };
     const stop = listen(loops, (items) => {
-      waiting = waiting.concat(items);
+      waiting = user === users ? waiting.concat(items) : items;
+      user = users;
       if (waiting.length > waitingMax) setSlow(true);
       wake();
     });
     async function* items(): AsyncGenerator<ChannelMessage, undefined> {
       try {
         while (waiting.length > 0 || !ended) {
-          const taken = waiting;
+          const [taken, takenFor] = [waiting, users];
           waiting = [];
           for (const item of taken) {
             if (item === null) throw new KimberliteError(failure('Resync', 'not-applied', gapText));
-            if (!isClosed) yield item;
+            if (!isClosed && takenFor === users) yield item;
           }
           if (waiting.length > 0 || ended) continue;
           setSlow(false);
@@ -198,10 +207,16 @@ export function subscribe(
   }
 
   const subscription: ChannelSubscription = {
-    subscribe: store.subscribe,
+    subscribe: subscriber((listener) => {
+      early = undefined;
+      return store.subscribe(listener);
+    }, store.getSnapshot),
     getSnapshot: store.getSnapshot,
     presence: { subscribe: presence.subscribe, getSnapshot: presence.getSnapshot },
-    onMessage: (listener) => listen(listeners, listener),
+    onMessage: (listener) => {
+      early = undefined;
+      return listen(listeners, listener);
+    },
     setPresence: (value) => {
       const text = encodeInput(value);
       const { length } = encodeUtf8(text);
@@ -241,7 +256,12 @@ export function subscribe(
     },
     hide: (forgets) => {
       hidden = forgets ? undefined : (hidden ?? store.getSnapshot());
-      if (forgets) [users, feed.through] = [users + 1, undefined];
+      if (forgets) {
+        users += 1;
+        early &&= [];
+        feed.reset();
+        callEach(loops, []);
+      }
       store.set(noMessages);
       presence.set(nobody);
     },

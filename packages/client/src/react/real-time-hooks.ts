@@ -3,6 +3,7 @@ import type { FunctionsClient, Store } from '../app/client-types.ts';
 import { keyOf } from '../app/query-key.ts';
 import type { ChannelMessage, ChannelSubscription } from '../functions/function-types.ts';
 import { nobody, noMessages } from '../functions/subscription.ts';
+import { KimberliteError } from '../session/failure.ts';
 import { skip } from './hook-types.ts';
 import { findChannel, holdChannel, offerPresence } from './shared-channels.ts';
 
@@ -59,16 +60,29 @@ export function realTimeHooks(useProvidedClient: (input?: unknown) => FunctionsC
     const input = given === skip ? undefined : given;
     const [snapshot, key] = useChannelStore(client, name, input, ({ presence }) => presence, nobody);
     const component = useRef(null);
+    const [refusal, setRefusal] = useState<KimberliteError>();
     const setPresence = useCallback(
       (next: unknown): void => {
         const shared = findChannel(client, key);
-        if (shared) offerPresence(shared, component, next);
+        try {
+          if (shared) offerPresence(shared, component, next);
+          setRefusal(undefined);
+        } catch (error) {
+          // The value may hold what a user has typed, which must not unmount the page.
+          if (!(error instanceof KimberliteError)) throw error;
+          setRefusal((last) => last ?? error);
+        }
       },
       [client, key],
     );
     useEffect(() => () => setPresence(undefined), [setPresence]);
     useEffect(() => setPresence(value), [setPresence, keyOf(['', [value]])]);
-    return useMemo(() => ({ ...snapshot, setPresence }), [snapshot, setPresence]);
+    // A subscription forgets its value when the user changes, and then loads again.
+    useEffect(() => (value === undefined ? undefined : setPresence(value)), [snapshot.status]);
+    return useMemo(
+      () => ({ ...snapshot, error: snapshot.error ?? refusal, setPresence }),
+      [snapshot, refusal, setPresence],
+    );
   }
 
   function useClock(everyMs = 1_000): Date | undefined {

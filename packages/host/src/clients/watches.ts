@@ -156,7 +156,7 @@ export class Watches<State> {
 
   open(connection: ConnectionId, request: WatchRequest, caller?: Caller): void {
     const { watch: number, after, credit, body } = request;
-    this.close(connection, number, true);
+    this.close(connection, number);
     const opened = this.liveCallOf(connection, request, caller);
     if (!opened.ok) return this.refuse(connection, number, opened.error.message);
     const call = opened.value;
@@ -246,7 +246,10 @@ export class Watches<State> {
 
   /** Whether a subscription's guard allows it, as far as the changes have been scanned. */
   isAllowed(watch: Watch<State>): boolean {
-    return watch.call?.channel?.isCurrent === true && !this.live.mustRun(watch);
+    if (watch.call?.channel?.isCurrent !== true || this.live.mustRun(watch)) return false;
+    // The review does not notice a deploy for a subscriber that has stopped reading.
+    const state = this.options.state();
+    return state !== null && !watch.call.isOutdated(state);
   }
 
   /** With `mayReturn`, the client is expected to open the watch again, perhaps on another node. */

@@ -1,7 +1,7 @@
 import { encodeUtf8, presenceCreditMax } from '@kimberlite/base';
 import type { LiveChannel, PresenceUpdate } from '@kimberlite/wire';
 import type { Watch } from '../watches/watch.ts';
-import { sendMs, sentBytesPerMs, updatesBurstMax } from './limits.ts';
+import { passMsMax, perCallerInRoomMax, sendMs, sentBytesPerMs, updatesBurstMax } from './limits.ts';
 import type { Claim, Rooms } from './rooms.ts';
 
 /** One subscription's part in presence. Times are on the monotonic clock. */
@@ -43,6 +43,13 @@ const encoded = (items: readonly string[]): Uint8Array => encodeUtf8(`[${items.j
 
 export const noChanges: Uint8Array = encoded([]);
 
+/** An update that has yet to reach the subscribers in `left`. `changes` are those since version `before`. */
+interface Pass<State> {
+  readonly before: number;
+  readonly changes: Uint8Array;
+  readonly left: Subscriber<State>[];
+}
+
 /**
  * A room's subscribers on this node. Those that are current get the same list of changes. One that has skipped an update
  * gets the whole room instead, so nothing is queued for it.
@@ -59,23 +66,51 @@ export class Audience<State> {
   /** No update starts before this time. */
   nextMs = 0;
   private version = 0;
+  private pass: Pass<State> | null = null;
+  private readonly countByCaller = new Map<string, number>();
 
   constructor(room: string) {
     this.room = room;
   }
 
-  /** Sends an update to each subscriber that needs one and that `isReady`. Returns the estimated milliseconds. */
+  /** Whether an update has more to do, even if no subscriber becomes ready. */
+  get hasWork(): boolean {
+    return this.pass !== null || this.changed.size > 0;
+  }
+
+  /** Returns false if its caller has too many subscribers here. */
+  add(subscriber: Subscriber<State>): boolean {
+    const count = this.countByCaller.get(subscriber.caller) ?? 0;
+    if (count >= perCallerInRoomMax) return false;
+    this.countByCaller.set(subscriber.caller, count + 1);
+    this.subscribers.add(subscriber);
+    this.behind.add(subscriber);
+    subscriber.version = -1;
+    return true;
+  }
+
+  delete(subscriber: Subscriber<State>): void {
+    const count = this.countByCaller.get(subscriber.caller) ?? 0;
+    if (count > 1) this.countByCaller.set(subscriber.caller, count - 1);
+    else this.countByCaller.delete(subscriber.caller);
+    for (const held of [this.subscribers, this.behind, this.unchecked]) held.delete(subscriber);
+  }
+
+  /**
+   * Sends an update to each subscriber that needs one and that `isReady`, or continues with that. Returns the estimated
+   * milliseconds, and stops once they exceed `passMsMax`.
+   */
   update(
     rooms: Rooms,
     isReady: (subscriber: Subscriber<State>) => boolean,
     send: (subscriber: Subscriber<State>, update: PresenceUpdate) => void,
   ): number {
-    const before = this.version;
-    const hasChanges = this.changed.size > 0;
-    const changes = hasChanges ? this.takeChanges(rooms) : noChanges;
+    const { before, changes, left } = (this.pass ??= this.startPass(rooms));
     let whole: Uint8Array | undefined;
     let costMs = 0;
-    for (const subscriber of hasChanges ? this.subscribers : this.behind) {
+    while (left.length > 0 && costMs < passMsMax) {
+      const subscriber = left.pop() as Subscriber<State>;
+      if (subscriber.audience !== this) continue;
       if (!isReady(subscriber)) {
         this.behind.add(subscriber);
         continue;
@@ -94,7 +129,14 @@ export class Audience<State> {
       this.behind.delete(subscriber);
       costMs += sendMs + body.length / sentBytesPerMs;
     }
+    if (left.length === 0) this.pass = null;
     return costMs;
+  }
+
+  private startPass(rooms: Rooms): Pass<State> {
+    const before = this.version;
+    if (this.changed.size === 0) return { before, changes: noChanges, left: [...this.behind] };
+    return { before, changes: this.takeChanges(rooms), left: [...this.subscribers] };
   }
 
   private takeChanges(rooms: Rooms): Uint8Array {

@@ -2,8 +2,10 @@
 
 /** The most entries of one room. A newcomer is sent all of them, which is at most about 2 MiB. */
 export const entriesPerRoomMax = 2_000;
-/** The most entries of one caller in a room on one node, so that no caller can fill a room. */
-export const entriesPerCallerMax = 100;
+/** The most entries, and the most viewers, of one caller in a room on one node, so that no caller can fill or slow it. */
+export const perCallerInRoomMax = 100;
+/** The most entries of one caller on a node, in all rooms together. */
+export const entriesPerCallerMax = 1_000;
 /** The entries that a node's own subscribers may have. One tenant may take half of what is free. */
 export const entriesPerNodeMax = 100_000;
 
@@ -19,7 +21,7 @@ export const roomTimeShare = 0.1;
 export const sendMs = 0.02;
 export const checkMs = 0.01;
 export const sentBytesPerMs = 512_000;
-/** The most estimated time of one pass over the rooms. The others wait for the next event-loop iteration. */
+/** The most estimated time for updates in one event-loop iteration. The remaining rooms and subscribers wait. */
 export const passMsMax = 5;
 /** The most values that are validated in one run, which must end within a handler's time limit. */
 export const checkedMax = 256;

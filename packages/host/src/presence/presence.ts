@@ -4,7 +4,7 @@ import type { ConnectionId, Metrics } from '../context/ports.ts';
 import type { Watch } from '../watches/watch.ts';
 import { Audience, noChanges, Subscriber } from './audience.ts';
 import { Claims, type ClaimsOptions } from './claims.ts';
-import { EntryCounts } from './entry-counts.ts';
+import { EntryCounts, tooOften } from './entry-counts.ts';
 import * as limits from './limits.ts';
 
 export interface PresenceOptions<State> extends Omit<ClaimsOptions, 'changed' | 'released'> {
@@ -150,7 +150,8 @@ export class Presence<State> {
       if (costMs > 0) audience.nextMs = nowMs + Math.max(limits.updateMsMin, costMs / limits.roomTimeShare);
       spentMs += costMs;
       this.due.delete(audience);
-      if (costMs > 0 && audience.unchecked.size > 0) this.due.add(audience);
+      const hasWaiting = audience.unchecked.size + audience.behind.size > 0;
+      if (audience.hasWork || (costMs > 0 && hasWaiting)) this.due.add(audience);
     }
     this.claims.relay();
     let nextMs = this.audiences.size + this.claims.rooms.claims.size > 0 ? this.reviewAtMs : Number.POSITIVE_INFINITY;
@@ -196,10 +197,9 @@ export class Presence<State> {
   private enter(subscriber: Subscriber<State>, room: string): void {
     const audience = this.audiences.get(room) ?? new Audience<State>(room);
     this.audiences.set(room, audience);
+    if (!audience.add(subscriber)) return this.refuseOutside(subscriber);
     subscriber.audience = audience;
-    subscriber.version = -1;
-    audience.subscribers.add(subscriber);
-    audience.behind.add(subscriber);
+    subscriber.problem = undefined;
     if (subscriber.attempt > 0) audience.unchecked.add(subscriber);
   }
 
@@ -207,7 +207,7 @@ export class Presence<State> {
     const { audience, claim, attempt } = subscriber;
     if (audience === null) return;
     const nowMs = this.options.nowMs();
-    for (const held of [audience.subscribers, audience.behind, audience.unchecked]) held.delete(subscriber);
+    audience.delete(subscriber);
     if (audience.subscribers.size === 0 && this.audiences.delete(audience.room)) this.due.delete(audience);
     subscriber.audience = null;
     subscriber.claim = null;
@@ -280,9 +280,12 @@ export class Presence<State> {
     if (subscriber.audience !== null) this.schedule(subscriber.audience);
   }
 
+  /** Tells a subscriber why it is in no audience. */
   private refuseOutside(subscriber: Subscriber<State>): void {
-    const problem = `the channel "${subscriber.channel.name}" has no presence; give it a presence schema`;
-    subscriber.value = null;
+    const { name, room } = subscriber.channel;
+    const problem = room === null ? `the channel "${name}" has no presence; give it a presence schema` : tooOften;
+    if (problem === subscriber.problem) return;
+    subscriber.problem = problem;
     if (subscriber.credit > 0)
       this.send(subscriber, { type: 'presence', watch: subscriber.watch.number, body: noChanges, problem });
   }

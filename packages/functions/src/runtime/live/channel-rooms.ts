@@ -25,6 +25,10 @@ export interface SharedBatch {
   readonly body: Uint8Array;
 }
 
+/** A number that differs between the topics of one channel. It is the end of the parameters' hash. */
+export const tagOf = (address: Address): number =>
+  'topic' in address ? Number.parseInt(address.topic.slice(-12), 16) : 0;
+
 /** The rooms that have subscribers on this node. */
 export class ChannelRooms {
   private readonly byKey = new Map<string, ChannelRoom>();

@@ -17,7 +17,7 @@ import { runQueries, UnfinishedRun } from '../queries/run-query.ts';
 import { type Address, roomOf } from '../runner/module-channels.ts';
 import type { FunctionRunner } from '../runner/runner.ts';
 import { type Batch, ChannelReading } from './channel-reading.ts';
-import type { ChannelRoom, ChannelRooms } from './channel-rooms.ts';
+import { type ChannelRoom, type ChannelRooms, tagOf } from './channel-rooms.ts';
 import { tooSlow } from './live-followed.ts';
 import { type Follower, LiveGuard, type Verdict } from './live-guard.ts';
 
@@ -28,10 +28,10 @@ const finalCodes: readonly string[] = ['FunctionRejected', 'PermissionDenied', '
 
 /**
  * A batch is a query's answer whose position is `through`. Its one row has the JSON list of the messages, in which null
- * stands for a gap.
+ * stands for a gap. Its `timestamp` is the topic's tag, by which a client notices that a deploy has changed the topic.
  */
-const encodeBatch = ({ messages, through }: Omit<Batch, 'first'>): Uint8Array =>
-  encodeQueryAnswer(ok({ rows: [{ json: `[${messages.join()}]` }], position: through, timestamp: 0 }));
+const encodeBatch = ({ messages, through }: Omit<Batch, 'first'>, address: Address): Uint8Array =>
+  encodeQueryAnswer(ok({ rows: [{ json: `[${messages.join()}]` }], position: through, timestamp: tagOf(address) }));
 
 /** One caller's subscription to a channel. It is a member of a set, so its messages arrive with that set's results. */
 export class Subscription implements LiveCall<KernelState>, LiveChannel<KernelState> {
@@ -136,19 +136,21 @@ export class Subscription implements LiveCall<KernelState>, LiveChannel<KernelSt
     const now = this.guard.keptAt(position, context) ?? (yield* this.guard.run(context));
     const { address, error } = now;
     if (address === null || !now.isDecided) return this.fail(error as KernelError, now);
+    // After a deploy has changed the topic, the host has been looking for the messages of the wrong one.
+    if (this.joined?.key !== roomOf(this.tenantId, address)) this.isCurrent = false;
     const from = this.startOf(context);
     const steps = new ChannelReading(context, this.tenantId, address, this.guard, now).after(from);
     let step = steps.next();
-    for (; step.done !== true; step = steps.next()) yield step.value && this.send(step.value);
+    for (; step.done !== true; step = steps.next()) yield step.value && this.send(step.value, address);
     const last = step.value;
     const refusal = typeof last.end === 'string' ? error : last.end.error;
     if (refusal !== null) {
-      yield this.send(last);
+      yield this.send(last, address);
       return this.fail(refusal);
     }
     const messages = last.end === 'missed' ? [...last.messages, 'null'] : last.messages;
     // The client waits for a first result, and for one that replaces an error.
-    const body = messages.length > 0 || !this.isCurrent ? encodeBatch({ messages, through: position }) : null;
+    const body = messages.length > 0 || !this.isCurrent ? encodeBatch({ messages, through: position }, address) : null;
     const room = this.enter(address);
     // An earlier part may have taken some of the messages after `from`.
     const after = Math.max(from, this.through);
@@ -160,9 +162,9 @@ export class Subscription implements LiveCall<KernelState>, LiveChannel<KernelSt
   }
 
   /** Advances past a batch, and encodes it unless it is empty. */
-  private send(batch: Batch): Uint8Array | undefined {
+  private send(batch: Batch, address: Address): Uint8Array | undefined {
     this.through = Math.max(this.through, batch.through);
-    return batch.messages.length === 0 ? undefined : encodeBatch(batch);
+    return batch.messages.length === 0 ? undefined : encodeBatch(batch, address);
   }
 
   private enter(address: Address): ChannelRoom {

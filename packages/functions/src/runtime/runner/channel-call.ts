@@ -1,7 +1,6 @@
 import type { PresentEntry } from '@kimberlite/wire';
 import type { QueryContext } from '../../context.ts';
-import type { Query } from '../../definition.ts';
-import { guardedParts } from '../../guards.ts';
+import { isRejection, type Query } from '../../definition.ts';
 import type { Call } from './call.ts';
 import { checkedPresence, type ModuleChannels, type NamedChannel, roomOf, shownEntry } from './module-channels.ts';
 
@@ -31,8 +30,11 @@ export function runChannel(
   const address = channel.rules.isInbox ? { inbox: context.caller.id } : channels.topicOf(channel, parameters);
   if (part?.type === 'guard') part.noteAddress?.(address);
   // An action may ask for any room. Its caller is often a timer, which is no member.
-  const guard = part === undefined && isInternal === true ? undefined : guardedParts(handler)?.guard;
-  const rejection = guard?.(context as never, parameters as never);
-  if (rejection !== undefined || part !== undefined) return rejection;
+  const isTrusted = part === undefined && isInternal === true;
+  // Call the whole handler, which an application may have wrapped. It returns an empty list if the guard allows.
+  const verdict = isTrusted ? [] : handler(context, parameters as never);
+  if (isRejection(verdict)) return verdict;
+  if (!Array.isArray(verdict)) throw new TypeError("a channel's handler must not be replaced; use its guard");
+  if (part !== undefined) return undefined;
   return presentIn(roomOf(context.tenantId, address)).map(shownEntry);
 }
