@@ -60,8 +60,12 @@ export const abortedText = 'The caller aborted the call.';
 export const closedText = 'The client was closed.';
 export const closedFailure = (): CallFailure => failure('Closed', 'not-applied', closedText);
 
+/** Marks the prototype of `KimberliteError` in every copy of the SDK. */
+const brand = /* @__PURE__ */ Symbol.for('kimberlite.KimberliteError');
+
 /**
- * The error of a failed call. Branch on `code`; the wording of `message` can change between releases.
+ * The error of a failed call. Branch on `code`; the wording of `message` can change between releases. `instanceof` also
+ * holds for the errors of another copy of the SDK, as when a framework bundles it twice.
  * @example
  * try {
  *   await patients.insert({ id: 1, name: 'Ada' });
@@ -103,6 +107,16 @@ export class KimberliteError extends Error {
       },
       set(this: KimberliteError, value: unknown): void {
         Object.defineProperty(this, 'fields', { value, configurable: true, enumerable: true, writable: true });
+      },
+    });
+    Object.defineProperty(this.prototype, brand, { value: true });
+    // This is not declared as a method, so that the types of subclasses stay as they are. Subclasses inherit it, and
+    // get the ordinary test.
+    Object.defineProperty(this, Symbol.hasInstance, {
+      configurable: true,
+      value(this: { readonly prototype: object }, value: unknown): boolean {
+        if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
+        return Object.hasOwn(this.prototype, brand) && brand in Object(Object.getPrototypeOf(Object(value)));
       },
     });
   }
