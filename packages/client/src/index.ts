@@ -33,6 +33,7 @@ export {
   type ReferenceDefinition,
   type TableDefinition,
 } from './schema/define-table.ts';
+export type { Bytes } from './schema/bytes.ts';
 export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/define-schema.ts';
 export { json, type JsonColumn } from './schema/json-column.ts';
 export type { MigrateOptions, Migration, Schema } from './api/migrate.ts';

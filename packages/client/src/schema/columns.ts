@@ -1,4 +1,5 @@
 import type { ColumnType, JsonValue } from '@kimberlite/language';
+import type { Bytes } from './bytes.ts';
 
 // Column definitions, and the types of their values. `Int` is how the client returns ints: number, or bigint.
 
@@ -83,7 +84,13 @@ export type Written<Column> = Column extends { readonly values: readonly (infer 
 
 /** A column's value as it is read. */
 export type Read<Column, Int> = Listed<
-  | (TypeOf<Column> extends 'int' ? Int : TypeOf<Column> extends 'decimal' ? string : Written<Column>)
+  | (TypeOf<Column> extends 'int'
+      ? Int
+      : TypeOf<Column> extends 'decimal'
+        ? string
+        : TypeOf<Column> extends 'bytes'
+          ? Bytes
+          : Written<Column>)
   | (Column extends { readonly mayBeInt: true } ? Int : never)
   | NullOf<Column>
 >;
