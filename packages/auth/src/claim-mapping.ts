@@ -21,7 +21,7 @@ export interface TenantRule {
 
 /** Where an identity provider's tokens state what they allow. */
 export interface ClaimMapping {
-  /** The claim that states a token's role, tenant and tables. @default 'kimberlite' */
+  /** The claim that states a token's role, tenant, tables and topics. @default 'kimberlite' */
   readonly grantClaim?: string | undefined;
   /** The claim that `roles` maps to a role. It applies only if `tenantClaim` is set too. */
   readonly roleClaim?: string | undefined;
@@ -98,6 +98,7 @@ export class GrantReader {
         role: lowerRole(role, limit.value.role),
         tenantId,
         tables: limit.value.tables,
+        ...(limit.value.topics && { topics: limit.value.topics }),
         ...(keepsBoth && { alsoCalls }),
       });
     }

@@ -12,13 +12,15 @@ const tenantIdAsText = z.string().regex(/^\d+$/, tenantRule).transform(Number).p
 
 /**
  * The schema of the claim that states a token's rights. It refuses unknown keys and has no default tenant, so that a
- * misspelled or missing restriction cannot widen a token.
+ * misspelled or missing restriction cannot widen a token. For the same reason, a node of an earlier release refuses a
+ * token with a key that was added later, such as `topics`.
  */
 const grant = z.strictObject(
   {
     role: z.enum(roles, 'must be call, read, write or admin'),
     tenantId: z.union([tenantId, tenantIdAsText, z.literal('all')], tenantRule),
     tables: z.array(z.string().min(1)).min(1, 'must name a table; leave it out to allow all tables').optional(),
+    topics: z.array(z.string().min(1)).optional(),
     deploy: z.literal(true, 'must be true, or left out').optional(),
   },
   {
@@ -81,11 +83,15 @@ export function parseGrant(claimName: string, value: unknown): Result<Grant, str
   const input = fromJsonText(value);
   const parsed = grant.safeParse(input);
   if (!parsed.success) return err(describeIssue(parsed.error, input, [claimName]));
-  const { deploy, role, tenantId: tenant, tables } = parsed.data;
+  const { deploy, role, tenantId: tenant, topics } = parsed.data;
+  if (topics?.length === 0 && parsed.data.tables === undefined)
+    return err(`invalid claim ${claimName}.topics: it is empty, so the token reaches nothing; list topics or tables`);
+  // A token that lists only topics reaches no table. With all tables it could also watch the whole tenant.
+  const tables = parsed.data.tables ?? (topics === undefined ? null : []);
   // Allow `deploy` only on an unlimited admin token. Deployed code reaches all data, so a limit would only mislead.
-  if (deploy && (role !== 'admin' || tenant !== 'all' || tables !== undefined))
+  if (deploy && (role !== 'admin' || tenant !== 'all' || tables !== null))
     return err(`invalid claim ${claimName}.deploy: it needs the admin role for all tenants and tables`);
-  return ok({ ...parsed.data, tables: parsed.data.tables ?? null });
+  return ok({ ...parsed.data, tables });
 }
 
 export function parseHolder(payload: unknown): Result<Holder, string> {

@@ -16,6 +16,11 @@ export interface TokenOptions {
    */
   readonly tables?: readonly string[];
   /**
+   * The topics that the token is limited to. `tables` then names no topics, and defaults to none.
+   * @default the names in `tables`
+   */
+  readonly topics?: readonly string[];
+  /**
    * Allows `kimberlite deploy`, which runs code on the nodes. It needs the admin role for all tenants.
    * @default false
    */

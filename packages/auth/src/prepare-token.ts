@@ -42,6 +42,7 @@ export function prepareToken(options: TokenOptions): { key: KeyObject; alg: stri
     role,
     tenantId,
     tables,
+    topics,
     deploy,
     subject,
     session,
@@ -53,7 +54,7 @@ export function prepareToken(options: TokenOptions): { key: KeyObject; alg: stri
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) {
     throw invalid(
-      `unknown option "${unknown}"; use key, role, tenantId, tables, deploy, subject, session, claims, ttlMs and audience`,
+      `unknown option "${unknown}"; use key, role, tenantId, tables, topics, deploy, subject, session, claims, ttlMs and audience`,
     );
   }
   if (!Number.isFinite(ttlMs) || ttlMs <= 0) throw invalid(`ttlMs must be a positive number, not ${String(ttlMs)}`);
@@ -65,7 +66,7 @@ export function prepareToken(options: TokenOptions): { key: KeyObject; alg: stri
   const nowMs = Date.now();
   const payload = {
     ...claims,
-    kimberlite: { role, tenantId, tables, ...(deploy && { deploy }) },
+    kimberlite: { role, tenantId, tables, ...(topics !== undefined && { topics }), ...(deploy && { deploy }) },
     jti: randomUUID(),
     // Keep the fraction of a second, so that a token issued just after its subject's revocation is valid.
     iat: nowMs / 1000,

@@ -190,3 +190,13 @@ it.each([
     tables: null,
   });
 });
+
+it('keeps the topics of a stated grant', () => {
+  const claims = { role: 'editor', tenant: 7, kimberlite: { role: 'admin', tenantId: 7, topics: ['news'] } };
+  expect(new GrantReader(plain).read(claims).value).toEqual({
+    role: 'write',
+    tenantId: 7,
+    tables: [],
+    topics: ['news'],
+  });
+});

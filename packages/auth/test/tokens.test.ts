@@ -1,5 +1,5 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
-import { SignJWT, UnsecuredJWT } from 'jose';
+import { decodeJwt, SignJWT, UnsecuredJWT } from 'jose';
 import { expect, it } from 'vitest';
 import { createToken, generateSigningKey } from '../src/index.ts';
 import { parsePublicKeys, TokenVerifier } from '../src/verifier.ts';
@@ -65,3 +65,20 @@ it.each([
 it('refuses to give a node the private key', () => {
   expect(parsePublicKeys(own.privateKey).error).toContain('private key');
 });
+
+it.each([
+  [{ tables: ['a'] }, [['a'], undefined]],
+  [{ topics: ['b'] }, [[], ['b']]],
+  [{ tables: ['a'], topics: ['b'] }, [['a'], ['b']]],
+  [{ tables: ['a'], topics: [] }, [['a'], []]],
+])('a token with %j has the tables and topics %j', async (lists, expected) => {
+  const token = await createToken({ ...options, ...lists });
+  const { tables, topics } = (await verifier().verify(token)).value.caller;
+  expect([tables, topics]).toEqual(expected);
+  // A node of 0.6.0 refuses an unknown key only within this claim, and would ignore the list anywhere else.
+  expect(decodeJwt(token).kimberlite).toEqual({ role: 'read', tenantId: 7, ...lists });
+});
+
+it.each([[[]], [['']], ['news'], [null]])('refuses the topics %j', (topics) =>
+  expect(createToken({ ...options, topics })).rejects.toThrow('invalid claim kimberlite.topics'),
+);

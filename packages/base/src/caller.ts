@@ -12,6 +12,11 @@ export interface Grant {
   readonly tenantId: number | 'all';
   /** Names of tables and projections; null allows all of them. */
   readonly tables: readonly string[] | null;
+  /**
+   * Names of topics. If it is absent, `tables` names them too. It counts only while `tables` is a list, which is empty
+   * for a token that lists only topics.
+   */
+  readonly topics?: readonly string[] | undefined;
   /** Allows `kimberlite deploy`, which runs code on the nodes. No role includes it. */
   readonly deploy?: true | undefined;
   /**

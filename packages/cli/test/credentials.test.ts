@@ -158,6 +158,8 @@ describe('token', () => {
       { tenantId: 7, tables: ['a', 'b', 'c'], subject: 'me' },
       5400,
     ],
+    [' --topics a,b --topics c', { tables: [], topics: ['a', 'b', 'c'] }, 3600],
+    [' --tables a --no-topics', { tables: ['a'], topics: [] }, 3600],
   ])('prints only the token for "%s"', async (words, grant, seconds) => {
     const { out } = await cli(create + words);
     expect(out).toMatch(/^[\w.-]+\n$/);

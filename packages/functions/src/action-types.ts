@@ -61,6 +61,11 @@ export interface SignTokenOptions {
    */
   readonly tables?: readonly string[];
   /**
+   * The topics that the token is limited to. `tables` then names no topics, and defaults to none.
+   * @default the names in `tables`
+   */
+  readonly topics?: readonly string[];
+  /**
    * Milliseconds until the token expires.
    * @default one hour
    */

@@ -3,7 +3,7 @@ import { withUnverifiedSignIn } from '@kimberlite/auth/verifier';
 import { assert } from '@kimberlite/base';
 
 /** What a test client's token says. The members are those of `createToken`. */
-export interface TestUser extends Pick<TokenOptions, 'subject' | 'role' | 'tables' | 'session' | 'claims'> {
+export interface TestUser extends Pick<TokenOptions, 'subject' | 'role' | 'tables' | 'topics' | 'session' | 'claims'> {
   /**
    * The tenant that the token is limited to. `tx.revokeTokens` does not affect a token for all tenants.
    * @default 'all'
@@ -11,7 +11,7 @@ export interface TestUser extends Pick<TokenOptions, 'subject' | 'role' | 'table
   readonly tenantId?: TokenOptions['tenantId'];
 }
 
-const userFields = ['subject', 'role', 'tenantId', 'tables', 'session', 'claims'];
+const userFields = ['subject', 'role', 'tenantId', 'tables', 'topics', 'session', 'claims'];
 /** The lifetime of a test token, which is longer than any test runs. */
 const ttlMs = 7 * 86_400_000;
 
@@ -26,7 +26,9 @@ export class TestTokens {
 
   async issue(user: TestUser): Promise<string> {
     if (typeof user !== 'object' || user === null || Object.keys(user).some((name) => !userFields.includes(name))) {
-      throw new TypeError('connectAs: pass { subject, role }, and optionally tenantId, tables, session and claims.');
+      throw new TypeError(
+        'connectAs: pass { subject, role }, and optionally tenantId, tables, topics, session and claims.',
+      );
     }
     this.key ??= generateSigningKey().privateKey;
     const token = await createToken({ ...user, key: this.key, tenantId: user.tenantId ?? 'all', ttlMs });

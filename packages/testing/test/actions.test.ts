@@ -390,3 +390,17 @@ describe('a route', () => {
     expect((await responses[4].json()).error.message).toContain('must return a Response');
   });
 });
+
+test.each([
+  ['connectAs', (user) => db.connectAs({ tenantId, ...user })],
+  ['signToken', async (user) => connect({ endpoints: [db.endpoint], token: await tokenOf(user) })],
+])('a token of %s for a topic reaches it, but not the table of that name', async (_name, connectAs) => {
+  const client = await connectAs({ subject: 'ada', role: 'write', topics: ['notes'] });
+  onTestFinished(() => client.close());
+  const tenant = client.tenant(tenantId);
+  const messages = tenant.subscribe('notes');
+  await tenant.publish('notes', 'hello');
+  expect((await messages[Symbol.asyncIterator]().next()).value.message).toBe('hello');
+  await expect(tenant.table(notes).query()).rejects.toMatchObject({ code: 'PermissionDenied' });
+  await expect(tenant.publish('news', 1)).rejects.toThrow('needs a token for the topic "news"');
+});

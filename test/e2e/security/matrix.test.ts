@@ -20,7 +20,13 @@ const scopes = {
   'other table': { tenantId: 1, tables: ['other'] },
   'other tenant': { tenantId: 2 },
   'table of every tenant': { tenantId: 'all', tables: ['notes', 'totals', '_locks'] },
+  topic: { tenantId: 1, topics: ['notes', 'news'] },
+  'other table and topic': { tenantId: 1, tables: ['other'], topics: ['news'] },
+  'other table without topics': { tenantId: 1, tables: ['other'], topics: [] },
+  'topic of other tenant': { tenantId: 2, topics: ['notes', 'news'] },
 };
+/** The scopes within tenant 1 that do not list the table `notes`. */
+const elsewhere = ['other table', 'topic', 'other table and topic', 'other table without topics'];
 /** The deployer is a cluster's admin with the right to deploy. */
 const callers = (roles, ...among) =>
   among
@@ -47,7 +53,13 @@ const locks = { tenantId: 1, table: '_locks', columns: { name: 'text', holder: '
 const totals = { ...notes, projection: 'totals', aggregates: { n: 'count' } };
 
 const secretRead = { table: 'secret', key, version: 0 };
-const ofAnyTable = (roles) => [...ofTable(roles), ...callers(roles, 'other table')];
+const ofAnyTable = (roles) => [...ofTable(roles), ...callers(roles, ...elsewhere)];
+/** Who may use each topic. A token's tables name topics only if it has no list of topics. */
+const topics = [
+  ['notes', (roles) => [...ofTable(roles), ...callers(roles, 'topic')]],
+  ['news', (roles) => [...ofTenant(roles), ...callers(roles, 'topic', 'other table and topic')]],
+  ['other', (roles) => [...ofTenant(roles), ...callers(roles, 'other table')]],
+];
 
 const queries = [
   [notes, ofTable(read)],
@@ -62,7 +74,7 @@ const queries = [
   [{ tenantId: 1, table: '$tables', where: { table: { eq: 'notes' } } }, ofTable(read)],
   [{ tenantId: 1, table: '$tables', where: { table: { eq: 'notes', ignoreCase: true } } }, ofTenant(read)],
   [{ tenantId: 1, table: '$tables', where: { or: [{ table: 'notes' }, { table: 'secret' }] } }, ofTenant(read)],
-  [{ tenantId: 1, table: '$tables', where: { table: '' } }, [...ofTable(read), ...callers(read, 'other table')]],
+  [{ tenantId: 1, table: '$tables', where: { table: '' } }, [...ofTable(read), ...callers(read, ...elsewhere)]],
   [{ tenantId: 1, table: '$timers' }, ofTenant(read)],
   [{ tenantId: 1, table: '$actions' }, ofTenant(read)],
   [{ tenantId: 1, table: '$signOuts' }, ofTenant(read)],
@@ -86,7 +98,7 @@ const commands = [
   [
     'ClaimKey',
     { tenantId: 1, idempotencyId: 'k', fingerprint: 'f' },
-    [...ofTable(write), ...callers(write, 'other table')],
+    [...ofTable(write), ...callers(write, ...elsewhere)],
   ],
   ['SetRetention', { tenantId: 1, retainSeconds: 60 }, ofTenant(admin)],
   ['CreateTable', { ...notes, columns: { id: 'int' }, primaryKey: ['id'] }, ofTable(admin)],
@@ -128,12 +140,16 @@ const commands = [
   ['Invoke', { tenantId: 1, name: 'secret', input: '' }, ofTenant(mayMutate)],
   ['Schedule', { tenantId: 1, ...laterCall }, ofTenant(admin)],
   ['Transaction', { tenantId: 1, commands: [{ type: 'Schedule', ...laterCall }] }, ofTenant(admin)],
-  ['Publish', { tenantId: 1, topic: 'notes', message: 1 }, ofTable(write)],
+  ...topics.map(([topic, users]) => ['Publish', { tenantId: 1, topic, message: 1 }, users(write)]),
   ['Publish', { tenantId: 1, topic: 'secret', message: 1 }, ofTenant(write)],
   ['Send', { tenantId: 1, inbox: 'notes', message: 1 }, ofTenant(write)],
   ['Schedule', { tenantId: 1, ...later }, ofTenant(write)],
   ['Schedule', { tenantId: 1, ...later, everyMs: 1000 }, ofTenant(admin)],
-  ['Transaction', { tenantId: 1, commands: [{ type: 'Publish', topic: 'notes', message: 1 }] }, ofTable(write)],
+  ...topics.map(([topic, users]) => [
+    'Transaction',
+    { tenantId: 1, commands: [{ type: 'Publish', topic, message: 1 }] },
+    users(write),
+  ]),
   ['Transaction', { tenantId: 1, commands: [{ type: 'Publish', topic: 'secret', message: 1 }] }, ofTenant(write)],
   ['Transaction', { tenantId: 1, commands: [{ type: 'Schedule', ...later, everyMs: 1000 }] }, ofTenant(admin)],
   ['Cancel', { tenantId: 1, timer: 'a' }, ofTenant(write)],
@@ -186,7 +202,7 @@ const messages = [
   ['watch', [{ ...watch('secret'), set: 1 }, status], ofTenant(read)],
   ['watch', [{ ...liveCall('secret'), set: 1 }, status], ofTenant(everyRole)],
   ['watch', [watch(null), status], ofTenant(read)],
-  ['watch', [watch(null, { topic: 'notes' }), status], ofTable(read)],
+  ...topics.map(([topic, users]) => ['watch', [watch(null, { topic }), status], users(read)]),
   ['watch', [watch(null, { topic: 'secret' }), status], ofTenant(read)],
   ['watch', [watch(null, { inbox: 'notes' }), status], ofTenant(read)],
   ['watch', [watch(null, { inbox: 'table read' }), status], [...ofTenant(read), 'table read']],
@@ -333,7 +349,7 @@ it('POST /webhook/test', () => expectAllowed(ofCluster(admin), overHttp('POST', 
 
 it('the trial of a release', () => expectAllowed(['deployer'], overClientPort(`/releases/${'0'.repeat(32)}/0`)));
 
-it.each([{ role: 'write' }, { tenantId: 1 }, { tables: ['notes'] }])(
+it.each([{ role: 'write' }, { tenantId: 1 }, { tables: ['notes'] }, { topics: ['news'] }])(
   'a token with %j cannot have the right to deploy',
   (limit) => expect(cluster.token({ deploy: true, ...limit })).rejects.toThrow('needs the admin role for all tenants'),
 );

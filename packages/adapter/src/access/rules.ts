@@ -35,6 +35,17 @@ function need(grant: Grant, what: string, role: Role, tenantId: unknown, table: 
   return `${what} needs a token for ${wanted}, but this one is limited to other tables`;
 }
 
+/** Like `need`, for a topic. A token without a list of topics names them in its list of tables. */
+function needTopic(grant: Grant, what: string, role: Role, tenantId: unknown, topic: unknown): string | null {
+  const { tables, topics } = grant;
+  if (tables === null || topics === undefined) return need(grant, what, role, tenantId, topic);
+  const denial = need({ ...grant, tables: null }, what, role, tenantId, all);
+  if (denial !== null || (typeof topic === 'string' && topics.includes(topic))) return denial;
+  const wanted =
+    typeof topic === 'string' ? `the topic ${JSON.stringify(topic.slice(0, shownLengthMax))}` : 'all topics';
+  return `${what} needs a token for ${wanted}, but this one is limited to other topics`;
+}
+
 /** Why the token lacks this role on a table of its own tenant, or null. */
 export const tableDenial = (grant: Grant, what: string, role: Role, table: string): string | null =>
   need(grant, what, role, grant.tenantId, table);
@@ -61,6 +72,7 @@ type Rule<C> = (grant: Grant, command: C) => string | null;
 
 function accessDenial(grant: Grant, command: ClientCommand, { role, on }: Access): string | null {
   if (on === 'cluster') return clusterDenial(grant, command.type, role);
+  if (on === 'topic') return needTopic(grant, command.type, role, member(command, 'tenantId'), member(command, on));
   return need(grant, command.type, role, member(command, 'tenantId'), on === 'tenant' ? all : member(command, on));
 }
 
@@ -227,7 +239,8 @@ function channelDenial(grant: Grant, filter: unknown): string | null {
   const [tenantId, table, topic, inbox] = ['tenantId', 'table', 'topic', 'inbox'].map((name) => member(filter, name));
   if (table != null || (topic === undefined && inbox === undefined))
     return need(grant, 'the watch', 'read', tenantId, table);
-  if (topic !== undefined) return need(grant, 'the subscription', 'read', tenantId, inbox === undefined ? topic : all);
+  if (topic !== undefined)
+    return needTopic(grant, 'the subscription', 'read', tenantId, inbox === undefined ? topic : all);
   const isOwn = typeof inbox === 'string' && inbox === member(grant, 'subject');
   return isOwn
     ? tenantReaderDenial(grant, 'the inbox', tenantId)

@@ -15,7 +15,7 @@ export interface TokenSignerOptions {
   readonly issuedTokens: Map<string, Caller> | undefined;
 }
 
-const optionNames = ['subject', 'role', 'tables', 'ttlMs', 'session', 'claims'];
+const optionNames = ['subject', 'role', 'tables', 'topics', 'ttlMs', 'session', 'claims'];
 
 /** The longest wait for this node's clock to pass the primary's. */
 const clockWaitMsMax = 1_000;
@@ -41,7 +41,7 @@ export class TokenSigner {
     // A subject is required, because all tokens without one would share one identity.
     if (typeof given?.subject !== 'string' || Object.keys(given).some((name) => !optionNames.includes(name)))
       throw new TypeError(
-        'signToken: pass { subject } as text, and optionally role, tables, ttlMs, session and claims',
+        'signToken: pass { subject } as text, and optionally role, tables, topics, ttlMs, session and claims',
       );
     const key = await this.key();
     // Wait until this node's clock has passed `seenUs`, so that the token is issued after any revocation that the run

@@ -24,6 +24,8 @@ interface CreateFlags {
   readonly role: Role;
   readonly tenant?: number | 'all';
   readonly tables?: readonly string[];
+  /** False for `--no-topics`. */
+  readonly topics?: readonly string[] | false;
   readonly deploy?: boolean;
   readonly ttl: string;
   readonly subject?: string;
@@ -55,6 +57,9 @@ const example = {
 const parseTenant = (text: string): number | 'all' =>
   text === 'all' ? text : wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER)(text);
 
+const parseTopics = (text: string, earlier?: CreateFlags['topics']): readonly string[] =>
+  listOf('--topics')(text, earlier || []);
+
 /**
  * Collects every value of a repeated flag. By default only the last would count, and the other tokens would stay valid.
  */
@@ -76,6 +81,8 @@ export function addToken(program: Command, context: Context): void {
     )
     .option('--tenant <id>', 'limit it to this tenant (default: all)', parseTenant)
     .option('--tables <a,b>', 'limit it to these tables, projections and functions (default: all)', listOf('--tables'))
+    .option('--topics <a,b>', 'limit it to these topics, and to no tables but those of --tables', parseTopics)
+    .option('--no-topics', 'allow no topics; by default, --tables also names topics')
     .option('--deploy', 'let it deploy code to the nodes; needs --role admin for all tenants')
     .option('--ttl <time>', 'set the lifetime, such as 90s, 15m or 30d', '1h')
     .option('--subject <name>', 'name its holder, for logs and revocation')
@@ -107,7 +114,8 @@ export function addToken(program: Command, context: Context): void {
 }
 
 async function printToken(context: Context, flags: CreateFlags): Promise<void> {
-  const { key: named, cluster, tenant: tenantId = 'all', ttl, json, ...claims } = flags;
+  const { key: named, cluster, tenant: tenantId = 'all', ttl, json, topics, ...rest } = flags;
+  const claims = topics === undefined ? rest : { topics: topics || [], ...rest };
   const file = cluster === undefined ? named : join(cluster, fileNames.signingKey);
   if (file === undefined) throw new UsageFailure("required option '--key <file>' not specified. Pass it or --cluster.");
   const ttlMs = parseTtl(ttl);

@@ -29,7 +29,8 @@ export function readHints(token: string): TokenHints {
     // If the token has no `kimberlite` claim, the nodes derive its grant from other claims. Its identity here is then
     // only its issuer and subject.
     const grant = (typeof kimberlite === 'string' ? JSON.parse(kimberlite) : kimberlite) ?? {};
-    const identity = JSON.stringify([iss, String(grant.tenantId), sub ?? [grant.role, grant.tables?.toSorted()]]);
+    const rights = sub ?? [grant.role, grant.tables?.toSorted(), grant.topics?.toSorted()];
+    const identity = JSON.stringify([iss, String(grant.tenantId), rights]);
     return { identity, lifetimeMs: (exp - iat) * 1000, expiresAtMs: exp * 1000 };
   } catch {
     return { identity: '', lifetimeMs: Number.NaN, expiresAtMs: Number.NaN };

@@ -218,7 +218,7 @@ export const commandDefinitions = {
     members: { 2: [...ofTable, 'returning', ...matching], 4: ['computed'] },
     addsData: false,
   },
-  // A token that is limited to a list of tables may publish only to topics whose names are in that list.
+  // A token that lists topics may publish only to those. Otherwise its list of tables, if any, names them.
   Publish: {
     ...delivery,
     members: { 2: [...ofTenant, 'topic', 'message'] },

@@ -271,7 +271,7 @@ const definitions = {
     report: presence,
   }),
   authGrantClaim: optional(type.claimName, {
-    help: "claim of the provider's tokens that holds role, tenantId and tables (default kimberlite)",
+    help: "claim of the provider's tokens that holds role, tenantId, tables and topics (default kimberlite)",
     details: 'an object or JSON text',
     defaultText: '`kimberlite`',
     report: presence,

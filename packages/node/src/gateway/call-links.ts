@@ -32,6 +32,7 @@ const callerSchema = z.object({
   role: z.enum(roles),
   tenantId: z.union([z.int(), z.literal('all')]),
   tables: z.array(z.string()).nullable(),
+  topics: z.array(z.string()).exactOptional(),
   issuer: z.string().nullable(),
   subject: z.string().nullable(),
   tokenId: z.string().nullable(),
