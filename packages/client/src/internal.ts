@@ -58,4 +58,5 @@ export { createRouter, type Router, type RouterInput, type RouterOutput } from '
 export type { CallResult } from './session/session-types.ts';
 export { createWatchRouter, type WatchRouter } from './session/watch-router.ts';
 export { usesFastPaths } from './transport/fast-paths.ts';
+export { acceptNodeBytes } from './transport/node-bytes.ts';
 export { type ChangeWithTypes, type InternalWatchOptions, withTypes } from './watch/watch.ts';

@@ -6,15 +6,15 @@ import { inFunctionScope } from './function-scope.ts';
 
 /**
  * Keeps `import.meta.url` pointing at each module's own file. The packages are siblings in a checkout and in the
- * tarball.
+ * tarball. `edit` makes further changes to the text of the packages' modules.
  */
-const originalUrls = (repository: string, outdir: string): Plugin => ({
+export const originalUrls = (repository: string, outdir: string, edit = (text: string) => text): Plugin => ({
   name: 'original-urls',
   setup(bundler) {
     bundler.onLoad({ filter: /\.js$/ }, ({ path }) => {
       if (!path.startsWith(join(repository, 'packages'))) return undefined;
       const url = `new URL(${JSON.stringify(relative(outdir, path).replaceAll(sep, '/'))}, import.meta.url).href`;
-      return { contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url) };
+      return { contents: edit(readFileSync(path, 'utf8')).replaceAll('import.meta.url', url) };
     });
   },
 });

@@ -1,6 +1,7 @@
 import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { entryPoints, writeEntryPoint } from './entry-points.ts';
+import { buildForJest } from './jest-build.ts';
 import { completeLicences } from './licences.ts';
 import { readManifest, writeManifest } from './manifest.ts';
 import { vendor } from './vendor.ts';
@@ -9,11 +10,12 @@ import { vendor } from './vendor.ts';
 const typesOnly = /^@kimberlite\/(adapter|kernel|machine|vsr)$/;
 
 /** Assembles the standalone `@kimberlite/client` package in `destination`, ready for `npm pack`. */
-export function writeClientPackage(repository: string, destination: string): void {
+export async function writeClientPackage(repository: string, destination: string): Promise<void> {
   const source = join(repository, 'packages/client');
   const dist = join(destination, 'dist');
-  for (const entry of ['client', 'functions-client', 'react'] as const)
-    writeEntryPoint(dist, entry, entryPoints[entry]);
+  const entries = (['client', 'functions-client', 'react'] as const).map((name) => [name, entryPoints[name]] as const);
+  for (const [name, code] of entries) writeEntryPoint(dist, name, { code, forJest: `./jest-${name}.cjs` });
+  await buildForJest(repository, Object.fromEntries(entries), dist);
   // Give dist/ its own package.json. Otherwise an import of `@kimberlite/client` from there would resolve to the
   // enclosing package, which has that name too, instead of the vendored copy.
   writeFileSync(join(dist, 'package.json'), '{ "type": "module" }\n');

@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundle, bundleBetterAuth } from './bundle.ts';
 import { writeClientPackage } from './client-package.ts';
-import { writeRootEntryPoints } from './entry-points.ts';
+import { entryPoints, writeRootEntryPoints } from './entry-points.ts';
 import { vendorFullPackage } from './full-package.ts';
 import { undoGlobalLink } from './global-link.ts';
+import { buildForJest } from './jest-build.ts';
 import { readManifest } from './manifest.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
@@ -19,10 +20,10 @@ function npm(...args: string[]): number {
   return status ?? 1;
 }
 
-function packClient(npmFlags: readonly string[]): number {
+async function packClient(npmFlags: readonly string[]): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), 'kimberlite-client-'));
   try {
-    writeClientPackage(repository, directory);
+    await writeClientPackage(repository, directory);
     return npm('pack', directory, ...npmFlags);
   } finally {
     rmSync(directory, { recursive: true, force: true });
@@ -30,12 +31,14 @@ function packClient(npmFlags: readonly string[]): number {
 }
 
 /** Writes both tarballs to the current directory, and lets npm check them without publishing. Returns the exit code. */
-function packRelease(): number {
+async function packRelease(): Promise<number> {
   const { version } = readManifest(repository);
   // Log only warnings, because npm would otherwise list thousands of packed files.
   const quiet = '--loglevel=warn';
   const check = (name: string): number => npm('publish', '--dry-run', '--offline', quiet, `./${name}-${version}.tgz`);
-  return npm('pack', repository, quiet) || packClient([quiet]) || check('kimberlite') || check('kimberlite-client');
+  return (
+    npm('pack', repository, quiet) || (await packClient([quiet])) || check('kimberlite') || check('kimberlite-client')
+  );
 }
 
 const [step, ...flags] = process.argv.slice(2);
@@ -44,6 +47,7 @@ switch (step) {
     writeRootEntryPoints(join(repository, 'dist'));
     await bundle(repository);
     await bundleBetterAuth(repository);
+    await buildForJest(repository, entryPoints, join(repository, 'packages/cli/dist/bundle'));
     break;
   case 'prepare':
     vendorFullPackage(repository);
@@ -53,10 +57,10 @@ switch (step) {
     vendorFullPackage(repository, process.cwd());
     break;
   case 'pack-client':
-    process.exitCode = packClient(flags);
+    process.exitCode = await packClient(flags);
     break;
   case 'pack-release':
-    process.exitCode = packRelease();
+    process.exitCode = await packRelease();
     break;
   default:
     throw new Error(`unknown packaging step "${step}"; use entry-points, prepare, vendor, pack-client or pack-release`);

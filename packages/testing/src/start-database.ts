@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Omittable, protocolVersion } from '@kimberlite/base';
 import { type BigintDatabase, connect, type Database } from '@kimberlite/client';
+import { acceptNodeBytes } from '@kimberlite/client/internal';
 import type { Crons } from '@kimberlite/functions';
 import { isCrons, scheduleCrons } from '@kimberlite/functions/runtime';
 import { connectMachine, type MachineClient } from '@kimberlite/client/machine';
@@ -145,6 +146,7 @@ export function startDatabase(
 export function startDatabase(options?: TestDatabaseOptions): Promise<TestDatabase>;
 export async function startDatabase(options: AnyOptions = {}): Promise<TestControls<Client>> {
   checkOptions(options);
+  acceptNodeBytes();
   const {
     directory: _directory,
     functions: _functions,

@@ -10,6 +10,7 @@ import { freeBasePort } from '../../support/ports.ts';
 import { installedProject } from './installed.ts';
 import { version } from './packed.ts';
 import type { Project } from './project.ts';
+import { userTests } from './test-runners/user-tests.ts';
 
 // Uses each tarball in an empty project.
 
@@ -81,6 +82,11 @@ describe.each(packages)('$specifier', ({ project, specifier, name: packageName }
     const outfile = join(project.path, 'server.cjs');
     await build({ stdin: { contents, resolveDir: project.path }, bundle: true, platform: 'node', outfile });
     expect(await project.run(process.execPath, outfile)).toBe('clinic\n');
+  });
+
+  test('keeps the build for Jest out of a bundle that requires it', async () => {
+    const { inputs } = await bundle(`module.exports = require('${specifier}');`);
+    expect(inputs.filter((path) => path.includes('/jest-'))).toEqual([]);
   });
 
   async function bundle(contents: string): Promise<{ inputs: string[]; gzippedBytes: number }> {
@@ -198,6 +204,14 @@ test('kimberlite/auth signs a token', async () => {
 });
 
 describe('kimberlite/testing', () => {
+  test("runs a user's tests in a sandbox like Jest's", async () => {
+    full.write('sandboxed.cjs', userTests('node', 'require'));
+    const sandbox = join(repository, 'test/e2e/install/test-runners/sandbox.mjs');
+    expect(await full.run(process.execPath, sandbox, 'sandboxed.cjs')).toBe(
+      "values and errors have the test's classes\nan action sees the test's mock of fetch\n",
+    );
+  });
+
   test.each([
     ['mjs', `import { startDatabase } from 'kimberlite/testing';`],
     ['cjs', `const { startDatabase } = require('kimberlite/testing');`],

@@ -9,6 +9,7 @@ import { WebSocket as NodeSocket } from 'ws';
 import { BackupReads } from '../session/backup-reads.ts';
 import { AuthoritySource, parseAuthorities } from './authority-source.ts';
 import { usesFastPaths } from './fast-paths.ts';
+import { acceptNodeBytes } from './node-bytes.ts';
 import { paceTlsDials } from './paced-dials.ts';
 import { SilentAddresses } from './silent-addresses.ts';
 import { receiveSmallFrames, smallFrame } from './small-frames.ts';
@@ -53,6 +54,7 @@ function createResolver(): NameResolver {
  * upgrade.
  */
 export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<string, string>): Platform {
+  acceptNodeBytes();
   const resolver = createResolver();
   const silent = new SilentAddresses(() => performance.now());
   // Cache the TLS context, because parsing the CA for every dial would be a large part of a handshake's cost.

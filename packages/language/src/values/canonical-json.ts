@@ -32,11 +32,18 @@ export function isJsonValue(value: unknown, depth = 0): value is JsonValue {
   return true;
 }
 
+/**
+ * Whether this is the `Object.prototype` of another realm. Under Jest, a test has its own realm, but `structuredClone`
+ * and `response.json()` return objects of Node's.
+ */
+const isForeignRoot = (prototype: object): boolean =>
+  !(prototype instanceof Object) && Object.hasOwn(prototype, 'isPrototypeOf');
+
 /** Whether the value is a plain object. */
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+  const prototype: object | null = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null || isForeignRoot(prototype);
 }
 
 /** The canonical text. The caller has checked with `isJsonValue`, so the depth is bounded. */

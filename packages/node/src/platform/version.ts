@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs';
+import { URL } from 'node:url';
 
+// `URL` is imported, because under jsdom the global one is a class that `node:fs` refuses.
 function readVersion(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   const { version } = JSON.parse(text) as { readonly version?: unknown };
