@@ -190,3 +190,16 @@ test('a query is no channel, a channel is no live query, and an old connection h
   expect(ann.rounds()).toEqual([['InvalidCommand']]);
   expect(subscriber('ann', { version: 6 }).messages).toMatchObject([{ message: 'a channel needs protocol version 7' }]);
 });
+
+test('a guard that is terminated on earlier rows runs again, and causes no gap', () => {
+  const { cluster, subscriber, position, hosts } = chat();
+  cluster.write(put('ann', 1));
+  const since = position();
+  cluster.write(say('a'), put('ann', 0), put('ann', 1), say('b'));
+  // The first run is on the present rows, and the second on those of message "a".
+  let runs = 0;
+  cluster.runners[hosts.primary].beforeRun = () => (++runs === 2 ? 'the handler was terminated' : null);
+  const ann = subscriber('ann', { since });
+  hosts.run(2_500);
+  expect(ann.heard()).toEqual(['FunctionFailed', 'a', 'b']);
+});

@@ -17,7 +17,7 @@ export interface Batch {
 export interface LastBatch extends Batch {
   /**
    * `complete` at the state's position. `missed` if later messages are gone, or the guard cannot be run for them. A
-   * verdict if the guard rejects the subscriber at the next message.
+   * verdict if the guard rejects the subscriber at the next message, or was terminated there and must run again.
    */
   readonly end: 'complete' | 'missed' | Verdict;
 }
@@ -95,7 +95,8 @@ export class ChannelReading {
       const isPresent = position >= this.presentSince;
       if (!isPresent) yield;
       const verdict = isPresent ? this.present : yield* this.guard.run(context, position);
-      if (verdict.error !== null) return { ...this.take(position - 1), end: verdict.isDecided ? verdict : 'missed' };
+      if (verdict.error !== null)
+        return { ...this.take(position - 1), end: verdict.isDecided || verdict.isTerminated ? verdict : 'missed' };
       this.access = { reader: verdict.reader, through: isPresent ? context.state.position : position };
     }
     this.first = Math.min(this.first, position);

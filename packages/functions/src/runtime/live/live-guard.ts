@@ -21,6 +21,8 @@ export interface Verdict {
   readonly error: KernelError | null;
   /** Whether the guard allowed or rejected. Otherwise it failed, or the call was refused before it ran. */
   readonly isDecided: boolean;
+  /** Whether the guard did not run to its end, so that another run on the same rows may decide. */
+  readonly isTerminated: boolean;
   /** Selects the changes that may alter the verdict. Null if the guard has read no table. */
   readonly reader: ChangeReader<KernelState> | null;
   readonly definitions: Definitions;
@@ -74,7 +76,7 @@ export class LiveGuard {
     const running = new UnfinishedRun(this.runner, this.ask(state, part, at));
     let ended = running.advance();
     for (; ended === null; ended = running.advance()) yield;
-    const { result, sources } = ended;
+    const { result, sources, isTerminated = false } = ended;
     const error = result.ok ? null : result.error;
     const isDecided = error === null || error.code === 'FunctionRejected';
     const { names, filters } = isDecided
@@ -82,6 +84,7 @@ export class LiveGuard {
       : wholeTablesOf(state, tenantId, sources);
     const reader = filters.length === 0 ? null : changeDetector(tenantId, filters, 0);
     const definitions = new Definitions(state, tenantId, names);
-    return { error, isDecided, reader, definitions, basis: JSON.stringify([loads, names]), loads, address };
+    const basis = JSON.stringify([loads, names]);
+    return { error, isDecided, isTerminated, reader, definitions, basis, loads, address };
   }
 }

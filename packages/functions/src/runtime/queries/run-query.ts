@@ -44,6 +44,8 @@ export interface QueryRun {
   readonly answer?: Uint8Array | undefined;
   /** What the handler has read. */
   readonly sources: readonly Source[];
+  /** As in `Ending`. */
+  readonly isTerminated?: true | undefined;
 }
 
 /**
@@ -85,10 +87,11 @@ function finished(
   { meter }: FunctionRunner,
   { call, work }: AskedQuery,
   { tenantId, sources }: PausingReader,
-  { result, failure, answer }: Ending,
+  { result, failure, answer, isTerminated }: Ending,
 ): QueryRun {
   if (call.name !== null) meter?.end(work, failure);
-  return { result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)), answer, sources };
+  const ended = failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result));
+  return { result: ended, answer, sources, isTerminated };
 }
 
 /**
