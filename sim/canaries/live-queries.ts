@@ -89,6 +89,7 @@ export const liveQueries: readonly Canary[] = [
       functions(
         'dependenciesOf(state, tenantId, sources, filterBytesMax)',
         'dependenciesOf(state, tenantId, error === null ? sources : [], filterBytesMax)',
+        'export function tooSlow',
       ),
     ],
     caughtBy: { kind: 'live-queries', message: 'shows "FunctionRejected"' },
