@@ -4,6 +4,7 @@ import { availability } from './availability.ts';
 import { backupReads } from './backup-reads.ts';
 import { calls } from './calls.ts';
 import type { Canary } from './canary.ts';
+import { channels } from './channels.ts';
 import { checkers } from './checkers.ts';
 import { constraints } from './constraints.ts';
 import { data } from './data.ts';
@@ -45,6 +46,7 @@ export const canaries: readonly Canary[] = [
   ...moves,
   ...gateway,
   ...liveQueries,
+  ...channels,
   ...tickets,
   ...accounts,
   ...limits,

@@ -37,6 +37,7 @@ function runPhases(harness: Harness, options: RunOptions): void {
   if (!startCluster(harness)) return reportStall(harness, 'a healthy cluster did not start');
   for (const watcher of harness.watchers) watcher.start(simTenant);
   for (const client of harness.liveClients) client.start();
+  for (const subscriber of harness.subscribers) subscriber.start();
   const { requestsPerSecond } = harness.plan.workload;
   if (requestsPerSecond !== undefined) harness.gatewayCalls.start(requestsPerSecond, workload);
   const { keyWindow } = harness.plan;

@@ -17,6 +17,7 @@ import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
+import type { ChannelEvent } from '../clients/subscriber.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { GatewayCall } from '../workloads/gateway-calls.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
@@ -76,6 +77,7 @@ const checkerNames = [
   'serializability',
   'relations',
   'live-queries',
+  'channels',
   'segments',
   'cache',
   'actions',
@@ -240,6 +242,7 @@ export interface Checker {
   /** A watcher has received a batch of changes, which may be empty. */
   readonly watched?: (batch: ReceivedBatch) => void;
   readonly liveEvent?: (client: number, event: LiveEvent) => void;
+  readonly channelEvent?: (client: number, event: ChannelEvent) => void;
   /**
    * What clients have yet to receive from a cluster that has converged. The run waits for it, and fails if it does not
    * come.

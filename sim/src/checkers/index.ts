@@ -2,6 +2,7 @@ import { trackReceivedRequests } from './received-requests.ts';
 import { actions } from './actions.ts';
 import { callOrder } from './call-order.ts';
 import { calls, trackPositions } from './calls.ts';
+import { channels } from './channels.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { linearizability } from './client-checkers.ts';
 import { Commits } from './commits.ts';
@@ -135,6 +136,7 @@ export function createCheckers(
       releases(world, ledger, fail, reference.readable),
       signOuts(world, ledger, fail, reference.readable),
       ...tickets(world, ledger, fail, reference.readable),
+      channels(ledger, reference, fail),
     ]),
     ...(acrossMoves?.(ledger, reference) ?? []),
   ];

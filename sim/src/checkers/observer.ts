@@ -6,6 +6,7 @@ import type { ClientMessage, Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
+import type { ChannelEvent } from '../clients/subscriber.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { GatewayCall } from '../workloads/gateway-calls.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
@@ -60,6 +61,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     documentsRead: of('documentsRead'),
     watched: of('watched'),
     liveEvent: of('liveEvent'),
+    channelEvent: of('channelEvent'),
     awaited: of('awaited'),
     ended: of('ended'),
   };
@@ -361,6 +363,10 @@ export class Observer {
 
   liveEvent(client: number, event: LiveEvent): void {
     for (const listener of this.listeners.liveEvent) listener(client, event);
+  }
+
+  channelEvent(client: number, event: ChannelEvent): void {
+    for (const listener of this.listeners.channelEvent) listener(client, event);
   }
 
   awaited(): readonly Awaited[] {

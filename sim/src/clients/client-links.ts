@@ -148,6 +148,15 @@ export class ClientLinks {
     if (wasOpen) this.scheduler.after(this.latencyUs(), () => this.nodeEnd.closed(connection.node, id));
   }
 
+  /** Breaks a client's open connections. Both ends notice at once. */
+  reset(client: number): void {
+    for (const connection of [...this.connections.values()]) {
+      if (connection.client !== client || connection.state !== 'open') continue;
+      this.nodeEnd.closed(connection.node, connection.id);
+      this.endAtClient(connection);
+    }
+  }
+
   /** Closes the connection after the frames that the node has already sent. */
   closeFromNode(id: number): void {
     const connection = this.connections.get(id);

@@ -66,6 +66,7 @@ import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
+import type { ChannelEvent } from '../clients/subscriber.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 
 export type SimulatedStateMachine = StateMachine<KernelState, Effect> &
@@ -453,6 +454,10 @@ export class Cluster {
 
   notifyLiveEvent(client: number, event: LiveEvent): void {
     this.observer.liveEvent(client, event);
+  }
+
+  notifyChannelEvent(client: number, event: ChannelEvent): void {
+    this.observer.channelEvent(client, event);
   }
 
   get awaited(): readonly Awaited[] {

@@ -1,6 +1,12 @@
 import { formatView, type PrepareHeader, unreachable, viewInEpoch } from '@kimberlite/base';
 import { type ClientReply, decodeBatch, type Message, type Refusal } from '@kimberlite/vsr';
-import { type ClientMessage, decodeCommands, decodeOutcomes, type ServerMessage } from '@kimberlite/wire';
+import {
+  type ClientMessage,
+  decodeCommands,
+  decodeOutcomes,
+  type RelayedClaim,
+  type ServerMessage,
+} from '@kimberlite/wire';
 import { describeCommand } from './describe-command.ts';
 import type { MessageFamily, MessageSummary } from './run-event.ts';
 
@@ -40,6 +46,12 @@ function prepareText(header: PrepareHeader, bytes: Uint8Array): string {
       : `request ${number} of ${short(client)}: ${commandsText(body)}`,
   );
   return `${headerText(header)}; ${listed(requests)}`;
+}
+
+/** Presence is outside consensus, and is repeated like a heartbeat. */
+export function describePresence(claims: readonly RelayedClaim[]): MessageSummary {
+  const parts = claims.map(([, id, attempt, user, value]) => `${user} ${short(id)}/${attempt}: ${value ?? 'left'}`);
+  return summary('heartbeat', 'presence', { detail: listed(parts) });
 }
 
 export function describePeerMessage(message: Message): MessageSummary {

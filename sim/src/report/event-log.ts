@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import type { Replica } from '@kimberlite/vsr';
-import { type Codec, decodeCommands, decodeOutcomes } from '@kimberlite/wire';
+import { type Codec, decodeCommands, decodeOutcomes, isPresenceFrame } from '@kimberlite/wire';
 import type { Execution, Failure } from '../checkers/checker.ts';
 import { markerOf } from '../checkers/calls.ts';
 import type { Call } from '../clients/history.ts';
@@ -9,7 +9,13 @@ import type { WatchableDisk } from '../checkers/superblocks.ts';
 import type { Power } from '../environment/machine.ts';
 import { type FaultAction, describeAction } from '../nemesis/action.ts';
 import { describeCommand } from './describe-command.ts';
-import { damagedFrame, describeClientFrame, describePeerMessage, describeServerFrame } from './describe-message.ts';
+import {
+  damagedFrame,
+  describeClientFrame,
+  describePeerMessage,
+  describePresence,
+  describeServerFrame,
+} from './describe-message.ts';
 import type { RunObserver } from './observer.ts';
 import type { MessageSummary, Party, ReplicaSummary, RunEvent } from './run-event.ts';
 import { describeEnd, sameSummary, summariseCall, summariseReplica } from './summarise.ts';
@@ -237,6 +243,10 @@ export class EventLog implements RunObserver {
     if (to.type === 'client') {
       const read = codec.decodeServerFrame(frame);
       return read.ok ? describeServerFrame(read.value) : damagedFrame(read.error.message);
+    }
+    if (isPresenceFrame(frame)) {
+      const read = codec.decodePeerPresence(frame);
+      return read.ok ? describePresence(read.value) : damagedFrame(read.error.message);
     }
     const read = codec.decodePeerMessage(frame);
     return read.ok ? describePeerMessage(read.value) : damagedFrame(read.error.message);

@@ -1,12 +1,14 @@
 import type { Hasher } from '@kimberlite/base';
 import type { SegmentReads } from '@kimberlite/functions/runtime';
+import { withChannels } from '../channels-plan.ts';
 import { createCheckers } from '../checkers/index.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
 import { type ClientEvent, LiveClient, type LiveSource } from '../clients/live-client.ts';
 import { PlainClient } from '../clients/plain-client.ts';
 import { readAnywhere } from '../clients/read-anywhere.ts';
 import { SdkClient, type SettledCall } from '../clients/sdk-client.ts';
-import { credentialsOf, viewerClient } from '../clients/viewers.ts';
+import { Subscriber } from '../clients/subscriber.ts';
+import { credentialsOf, firstSubscriberClient, subscriberUsers, viewerClient } from '../clients/viewers.ts';
 import type { WatchDriverOptions } from '../clients/watch-driver.ts';
 import { type Feed, Watcher } from '../clients/watcher.ts';
 import { Cluster, type ClusterSetup } from '../environment/cluster.ts';
@@ -52,6 +54,7 @@ export class Harness {
   readonly clients: readonly ClusterClient[];
   readonly watchers: readonly Watcher[];
   readonly liveClients: readonly LiveClient[];
+  readonly subscribers: readonly Subscriber[];
   readonly workload: Workload;
   readonly gatewayCalls: GatewayCalls;
   readonly nemesis: Nemesis;
@@ -73,7 +76,8 @@ export class Harness {
       options,
     );
     const onDisks = withSmallDisks(seed, new Scheduler(seed).random('disks plan'), stored, options);
-    const drawn = withNearLimits(seed, new Scheduler(seed).random('limits plan'), onDisks, options);
+    const limited = withNearLimits(seed, new Scheduler(seed).random('limits plan'), onDisks, options);
+    const drawn = withChannels(seed, limited, options);
     this.plan =
       options.moves === true
         ? withMoves(new Scheduler(seed).random('moves plan'), drawn, options)
@@ -82,7 +86,9 @@ export class Harness {
     const random = new Scheduler(seed).random('functions');
     // Runs with moves need the functions runtime too, because it answers the query with which the SDK locates a tenant.
     const { programRate, projectRate, actionRate, ticketRate, accountRate, requestsPerSecond } = plan.workload;
+    const hasChannels = plan.workload.channelRate !== undefined;
     const hasFunctions =
+      hasChannels ||
       (plan.moves ?? programRate ?? projectRate ?? actionRate ?? ticketRate ?? accountRate) !== undefined;
     const deployments = new Deployments();
     const createStateMachine = (reads: () => SegmentReads) => {
@@ -91,6 +97,7 @@ export class Harness {
         random,
         reads,
         deployments,
+        hasChannels,
         scheduler,
         hasher: this.cluster.hasher,
         isCalm: () => !this.workload.running,
@@ -125,6 +132,7 @@ export class Harness {
     const { nodes, giveUpUs } = plan;
     const connected = { scheduler, links: second ? [links, second.links] : links, codec, hasher: clusterHasher, nodes };
     this.liveClients = this.createLiveClients(connected);
+    this.subscribers = hasChannels ? this.createSubscribers(connected) : [];
     this.clients = plan.clients.map((kind, index) => {
       const shared = { ...connected, index, giveUpUs };
       if (kind === 'plain') return new PlainClient({ ...shared, links, machines, cluster: simCluster });
@@ -197,6 +205,20 @@ export class Harness {
     const index = clients.length + feedsOf(this.plan).length + 1;
     const acknowledged = (): number | null => this.workload.tickets.acknowledged;
     return [...related, ...[index, viewerClient].map((each) => create(each, liveTickets, acknowledged))];
+  }
+
+  private createSubscribers(connected: Omit<WatchDriverOptions, 'index'>): Subscriber[] {
+    return subscriberUsers.map((_, i) => {
+      const index = firstSubscriberClient + i;
+      return new Subscriber({
+        ...connected,
+        index,
+        links: this.cluster.links,
+        acknowledged: () => this.workload.channels.acknowledged,
+        isRunning: () => this.workload.running,
+        report: (event) => this.cluster.notifyChannelEvent(index, event),
+      });
+    });
   }
 
   /** Runs until `reached` holds, the run fails or `seconds` of virtual time pass. Returns true in the first case. */

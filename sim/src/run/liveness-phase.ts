@@ -1,5 +1,6 @@
 import { defaultTiming } from '@kimberlite/client';
 import { membersOf } from '@kimberlite/vsr';
+import { outdatedPresence } from '../checkers/presence.ts';
 import type { LiveClient } from '../clients/live-client.ts';
 import { rudeClientNumber } from '../clients/misbehaving-clients.ts';
 import { endpointOf } from '../clients/session-links.ts';
@@ -38,6 +39,7 @@ export function runLivenessPhase(harness: Harness): void {
   if (!isOver() && plan.finalBlackout) blackout(harness, health);
   if (!isOver()) expectWatched(harness, health);
   if (!isOver()) expectLiveResults(harness, health);
+  if (!isOver()) expectPresence(harness, health);
   if (!isOver()) expectIdle(harness, health);
   if (cluster.failure !== null) return;
   // A cluster that has stopped permanently is judged only by what its clients saw.
@@ -155,21 +157,35 @@ function expectWatched(harness: Harness, health: ClusterHealth): void {
 }
 
 /**
- * Checks that every live query becomes current by itself. A write that then waits for its client's live queries must
- * resolve before its timeout.
+ * Checks that every live query and subscription becomes current by itself. A write that then waits for its client's
+ * live queries must resolve before its timeout.
  */
 function expectLiveResults(harness: Harness, health: ClusterHealth): void {
   const { cluster, liveClients, plan } = harness;
   const position = positionOf(health);
   const reachable = (): readonly LiveClient[] => liveClients.filter(({ driver }) => !isStranded(harness, driver));
   if (!harness.within(plan.patienceSeconds, () => cluster.awaited.length === 0)) {
-    const stuck = cluster.awaited.find(({ client }) => reachable().some(({ index }) => index === client));
+    const served = [...reachable(), ...harness.subscribers.filter(({ driver }) => !isStranded(harness, driver))];
+    const stuck = cluster.awaited.find(({ client }) => served.some(({ index }) => index === client));
     if (stuck !== undefined) reportStall(harness, `in the end, ${stuck.problem}`);
   } else if (!harness.within(plan.patienceSeconds, () => liveClients.every((client) => client.confirms(position)))) {
     if (reachable().some((client) => !client.confirms(position)))
       reportStall(harness, `a client's live queries never reach its write at position ${position}`);
   }
   for (const { driver } of liveClients) driver.stop();
+}
+
+/**
+ * Every subscriber must come to show who is present. That needs every link, because a replica that stays broken may
+ * keep its subscribers without relaying their values.
+ */
+function expectPresence(harness: Harness, health: ClusterHealth): void {
+  const { subscribers, plan } = harness;
+  if (health.broken.size === 0 && !harness.within(plan.patienceSeconds, () => outdatedPresence(subscribers) === null)) {
+    if (!subscribers.some(({ driver }) => isStranded(harness, driver)))
+      reportStall(harness, `in the end, ${outdatedPresence(subscribers)}`);
+  }
+  for (const { driver } of subscribers) driver.stop();
 }
 
 const positionOf = ({ healthy: [first] }: ClusterHealth): number => first?.machine.position(first.state) ?? 0;

@@ -69,6 +69,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   requestsPerSecond: optional(number),
   ticketRate: optional(number),
   accountRate: optional(number),
+  channelRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
   erasures: optional(flag),

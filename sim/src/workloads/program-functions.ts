@@ -34,6 +34,7 @@ import {
 } from './programs.ts';
 import { accountFunctions } from './accounts.ts';
 import { actionFunctions } from './actions.ts';
+import { channelFunctions } from './channel-functions.ts';
 import { ranOnStaleFork } from './check-forks.ts';
 import { gatewayFunctions } from './gateway-functions.ts';
 import { projectFunctions } from './project-functions.ts';
@@ -146,6 +147,8 @@ export interface ProgramMachineOptions {
   /** Whether the clients have stopped. */
   readonly isCalm: () => boolean;
   readonly deployments: Deployments;
+  /** Whether the module has the functions of channels. They would change the traces of runs that list the functions. */
+  readonly hasChannels?: boolean;
   readonly fail?: Fail;
 }
 
@@ -200,6 +203,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): SimulatedSt
     ...actionFunctions(sandbox),
     ...gatewayFunctions,
     ...accountFunctions,
+    ...(options.hasChannels === true && channelFunctions(sandbox)),
   };
   const load = (): void => runner.load({ ...functions, ...ticketFunctions(sandbox, deployments.current) });
   load();

@@ -4,6 +4,7 @@ import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-cli
 import { type Call, type CallEnd, History } from '../clients/history.ts';
 import { Accounts } from './accounts.ts';
 import { ActionCalls } from './actions.ts';
+import { Channels } from './channels.ts';
 import { Deliveries } from './deliveries.ts';
 import { type DocumentRead, Documents } from './documents.ts';
 import { createAndErase } from './erasures.ts';
@@ -75,6 +76,11 @@ export interface WorkloadOptions {
    * functions.
    */
   readonly accountRate?: number;
+  /**
+   * The share of a writing client's steps that publish to channels or change their members. If set, the nodes have
+   * functions, and the run has subscribers.
+   */
+  readonly channelRate?: number;
   /** The number of rows in a table that takes many segments. If omitted, there is no such table. */
   readonly documents?: number;
   /** The number of leases that the clients also compete for. @default 0 */
@@ -150,6 +156,7 @@ export class Workload {
   readonly programs: ProgramCalls | null;
   readonly projects: ProjectCalls | null;
   readonly tickets: Tickets;
+  readonly channels: Channels;
   readonly actions: ActionCalls;
   private readonly scheduler: Scheduler;
   private readonly clients: readonly ClusterClient[];
@@ -210,6 +217,7 @@ export class Workload {
       this.options.requestsPerSecond !== undefined,
     );
     this.tickets = new Tickets({ random: scheduler.random('tickets'), answered, deploy, fail });
+    this.channels = new Channels({ random: scheduler.random('channels'), answered, deploy, fail });
     this.accounts = new Accounts(scheduler.random('accounts'), fail, answered);
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
@@ -364,7 +372,15 @@ export class Workload {
     if (this.documents !== null && randomChance(random, documentRate)) {
       return this.documents.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
-    const { projectRate, actionRate, ticketRate, accountRate } = this.options;
+    const { projectRate, actionRate, ticketRate, accountRate, channelRate } = this.options;
+    if (
+      channelRate !== undefined &&
+      !onlyReads(index) &&
+      randomChance(random, channelRate) &&
+      this.channels.setup.takesStep()
+    ) {
+      return this.channels.step(client, () => this.continueLane(index, epoch));
+    }
     if (
       accountRate !== undefined &&
       !onlyReads(index) &&
