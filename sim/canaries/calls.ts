@@ -58,12 +58,7 @@ export const calls: readonly Canary[] = [
     ...inPrograms,
     id: '89',
     name: 'a query function that runs again gets the result of another query of the same table',
-    patches: [
-      functions(
-        'const keyOf = (query) => JSON.stringify(query,',
-        'const keyOf = (query) => JSON.stringify(query.table,',
-      ),
-    ],
+    patches: [functions('JSON.stringify([query, at], tagged)', 'JSON.stringify([query.table, at], tagged)')],
     caughtBy: { kind: 'live-queries', message: 'newly sent' },
     world: projectsWorld,
   },
