@@ -1,4 +1,14 @@
-import { defineFunctions, defineTable, mutation, pageInput, paginate, query, reject, z } from '@kimberlite/functions';
+import {
+  channel,
+  defineFunctions,
+  defineTable,
+  mutation,
+  pageInput,
+  paginate,
+  query,
+  reject,
+  z,
+} from '@kimberlite/functions';
 import { SecureCluster } from '../../support/secure-cluster.ts';
 
 const posts = defineTable('posts', {
@@ -19,7 +29,14 @@ const list = (more) =>
   );
 const countOf = (tx) => tx.table(posts).query({ limit: 10_000 }).rows.length;
 
+const room = channel(z.object({ id: z.int() }), { message: z.int(), presence: z.string(), ...open });
+
 const functions = defineFunctions({
+  room,
+  announce: mutation(z.object({ to: z.int(), id: z.int() }), ({ tx, caller }, { to, id }) => {
+    tx.table(posts).insert({ id, by: caller.id });
+    tx.channel(room, { id: to }).publish(id);
+  }),
   add: mutation(z.int(), ({ tx, caller }, id) =>
     id < 0 ? reject('Negative') : void tx.table(posts).insert({ id, by: caller.id }),
   ),
