@@ -37,6 +37,8 @@ const retryMs = 250;
 const retryMsMax = 10_000;
 /** The shortest time between two presence values. */
 const presenceMs = 20;
+/** Has the events of a page only in a browser. */
+const page = globalThis as Partial<EventTarget>;
 
 /** The error for a feature of protocol version 7. */
 export const needsRelease = (what: string): KimberliteError =>
@@ -60,6 +62,8 @@ export class ChannelFeed {
   #presence: string | null | undefined;
   /** Set for `presenceMs` after a value was sent. */
   #pause: Timer | undefined;
+  /** Removes the listener of `#onPage`. */
+  #offPage: (() => void) | undefined;
 
   constructor(name: string, input: string, from: number | undefined, listener: FeedListener) {
     this.#name = name;
@@ -70,6 +74,11 @@ export class ChannelFeed {
 
   start(calls: FunctionCalls): void {
     this.stop();
+    // A browser may keep a page for its Back button with the socket open, so only unsubscribing ends presence at once.
+    this.#onPage('pagehide', () => {
+      this.stop();
+      this.#onPage('pageshow', () => this.start(calls));
+    });
     const { driver, tenantId } = calls;
     let open: Open | undefined;
     const end = (error: KimberliteError): void => {
@@ -131,6 +140,7 @@ export class ChannelFeed {
     const open = this.#open;
     this.#open = undefined;
     clearTimeout(this.#retry);
+    this.#offPage?.();
     open?.watches.end(open.watch);
   }
 
@@ -143,6 +153,12 @@ export class ChannelFeed {
     if (value === (this.#presence ?? null)) return;
     this.#presence = value;
     if (!this.#pause) this.#sendPresence();
+  }
+
+  /** Listens until the next `stop`. */
+  #onPage(event: string, listener: () => void): void {
+    page.addEventListener?.(event, listener);
+    this.#offPage = () => page.removeEventListener?.(event, listener);
   }
 
   #sendPresence(): void {
