@@ -13,8 +13,8 @@ type SchemaOf<Input, Output> = z.ZodType<Output, Input> | Validator<Input, Outpu
 
 /** The schemas of a channel's messages and presence values. */
 export interface ChannelSchemas<Published, Message, Offered, Presence> {
-  /** Checks each message when it is published. */
-  readonly message: SchemaOf<Published, Message>;
+  /** Checks each message when it is published. Only a channel with `presence` may omit it, and then has no messages. */
+  readonly message?: SchemaOf<Published, Message>;
   /** Checks the value that each subscriber may set. Without it, the channel has no presence. */
   readonly presence?: SchemaOf<Offered, Presence>;
 }
@@ -41,8 +41,8 @@ const nobody = (): never[] => [];
 export function channel<
   Input extends AnyValue,
   Output extends AnyValue,
-  Published extends AnyValue,
-  Message extends AnyValue,
+  Published extends AnyValue = never,
+  Message extends AnyValue = never,
   Offered extends AnyValue = never,
   Presence extends AnyValue = never,
   Role extends ChannelRole = 'call',
@@ -61,7 +61,8 @@ export function channel<
     Role
   >
 > {
-  const message = schemaOf('channel: message', options?.message);
+  const isOnlyPresence = options?.message === undefined && options?.presence !== undefined;
+  const message = isOnlyPresence ? z.never() : schemaOf('channel: message', options?.message);
   const presence = options.presence === undefined ? null : schemaOf('channel: presence', options.presence);
   return {
     kind: 'query',

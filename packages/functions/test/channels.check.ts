@@ -11,6 +11,7 @@ const room = channel(parameters, {
   guard: isMember,
 });
 const news = channel(z.object({}), { message: z.string(), public: true });
+const online = channel(z.object({}), { presence: z.literal(true) });
 const notices = inbox(z.object({ lot: z.int() }));
 // @ts-expect-error The guard needs an `id`.
 channel(z.object({ name: z.string() }), { message: z.string(), guard: isMember });
@@ -29,6 +30,8 @@ const app = defineFunctions({
       tx.channel(notices, { user: 'ada' }).publish({ lot: 1 });
       // @ts-expect-error The message has no text.
       tx.channel(room, { id }).publish({});
+      // @ts-expect-error The channel has no messages.
+      tx.channel(online, {}).publish('hi');
       // @ts-expect-error The parameters have no id.
       tx.channel(room, {});
     },

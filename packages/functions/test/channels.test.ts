@@ -147,6 +147,11 @@ test('a subscription misses nothing while a deploy has broken its guard or remov
   expect(ann.heard().slice(-2)).toEqual(['meanwhile', 'meanwhile']);
 });
 
+test('only a channel with presence may omit its message schema, and then accepts no message', () => {
+  expect(channel(z.object({}), { presence: z.boolean() }).channel.message.safeParse('hi').success).toBe(false);
+  expect(() => channel(z.object({}), {})).toThrow('channel: message must be a zod schema');
+});
+
 test("each user's subscriptions get that user's inbox, and a token without a subject gets none", () => {
   const { cluster, subscriber } = chat();
   const all = ['ann', 'ann', 'bob', null].map((name) => subscriber(name, { name: 'notices', input: {} }));
