@@ -58,6 +58,8 @@ export interface Opened {
 export class Browser {
   private readonly profile = mkdtempSync(join(tmpdir(), 'kimberlite-browser-'));
   private context: BrowserContext | null = null;
+  /** Whether `start` leaves the back/forward cache on, as a user's browser does. Playwright cannot drive a page that it restores. */
+  cachesPages = false;
 
   /** Does nothing if no browser is installed; `requireBrowser` reports that for each test. */
   async start(colorScheme: 'light' | 'dark' = 'light', moreFlags: readonly string[] = []): Promise<void> {
@@ -68,6 +70,7 @@ export class Browser {
       colorScheme,
       viewport: { width: 1400, height: 900 },
       args: [...flags, ...moreFlags],
+      ignoreDefaultArgs: this.cachesPages ? ['--disable-back-forward-cache'] : [],
     });
   }
 
