@@ -84,7 +84,20 @@ test('its application runs, and takes the changes of the tutorial while it does'
   await page.getByTitle('Vote').click();
   await shows('li', 'More tea▲ 1');
   await until('dev shows the log of the mutation', () => dev.err.includes('node 0 new idea: "More tea"'));
+
+  // A member sees each other member once and by name, until that one signs out.
+  const second = new Browser();
+  onTestFinished(() => second.stop());
+  await second.start();
+  const { page: bob } = await second.visit(page.url(), 'form');
+  await submit(bob, 'Sign up', { Name: 'Bob', Email: 'bob@example.com', Password: 'correct horse' });
+  await shows('.online b', 'Ada', 'Bob');
+  const { page: again } = await second.visit(page.url(), 'form');
+  await expect.poll(async () => (await again.locator('.online b').allTextContents()).sort()).toEqual(['Ada', 'Bob']);
   await screenshot(page, 'starter');
+  await submit(bob, 'Sign out');
+  await shows('.online b', 'Ada');
+  await second.stop();
 
   // A reset in another tab signs this one out.
   await submit(page, 'Sign out');

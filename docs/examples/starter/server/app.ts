@@ -1,4 +1,4 @@
-import { defineFunctions, defineTable, mutation, pageInput, paginate, query, reject, z } from 'kimberlite/functions';
+import { channel, defineFunctions, defineTable, mutation, pageInput, paginate, query, reject, z } from 'kimberlite/functions';
 import { auth } from './auth.js';
 
 const ideas = defineTable('ideas', {
@@ -16,6 +16,10 @@ export default defineFunctions({
   me: query(z.object({}), ({ tx, caller }) => tx.table(auth.tables.user).get({ id: caller.id }, { select: ['name'] }), {
     public: true,
   }),
+
+  // The node adds the user's id to each entry. The name comes from the table, so a page cannot claim another's.
+  online: channel(z.object({}), { presence: z.literal(true) }),
+  user: query(z.object({ id: z.string() }), ({ tx }, key) => tx.table(auth.tables.user).get(key, { select: ['name'] })),
 
   ideas: query(
     z.object({ page: pageInput }),

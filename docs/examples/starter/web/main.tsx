@@ -5,7 +5,24 @@ import type app from '../server/app.js';
 import { Account } from './account.js';
 import { client } from './client.js';
 
-const { Provider, useConnection, useList, useMutation, useQuery } = createHooks<typeof app>();
+const { Provider, useConnection, useList, useMutation, usePresence, useQuery } = createHooks<typeof app>();
+
+const Name = ({ id }: { id: string }) => <b>{useQuery('user', { id }).value?.name}</b>;
+
+function Online() {
+  const { present } = usePresence('online', {}, true);
+  // Each tab has an entry.
+  const users = [...new Set(present.map(({ user }) => user))];
+  return (
+    <p className="online">
+      Online:{' '}
+      {users.slice(0, 20).map((id) => (
+        <Name key={id} id={id} />
+      ))}{' '}
+      {users.length > 20 && 'and more'}
+    </p>
+  );
+}
 
 function App() {
   const [problem, setProblem] = useState('');
@@ -27,6 +44,7 @@ function App() {
   return (
     <>
       <Account me={me} />
+      {me && <Online />}
       {me && (
         <form action={(form) => report(suggest({ text: String(form.get('text')) }))}>
           <input name="text" aria-label="Idea" placeholder="What should we build?" maxLength={200} required />
