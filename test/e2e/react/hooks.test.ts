@@ -145,14 +145,14 @@ test.for(versions)(
     expect(await page.evaluate('subscriptions')).toEqual(['open 1']);
 
     // Other parameters start anew, and take the value along.
-    await page.evaluate('commits.length = 0');
     await change({ id: 2 });
     await shows('#first', 'ready bob:watching,self:idle');
     await shows('#messages', 'ready ');
     await bob.api.announce({ to: 1, id: 22 });
     await bob.api.announce({ to: 2, id: 23 });
     await shows('#messages', 'ready 23');
-    expect((await page.evaluate('commits')).filter((text) => !text.startsWith('22'))).toEqual([
+    expect((await page.evaluate('commits')).slice(commits.length).filter((text) => !text.startsWith('22'))).toEqual([
+      `21 ready ${ids},21`,
       '21 loading ',
       '21 ready ',
       '23 ready 23',
