@@ -57,8 +57,11 @@ const unchecked: CallDenial = {
  * subject are distinguished by what they allow. A tenant that the node has mapped from a provider's claims is left out:
  * the client must know when its identity changes, and it cannot read the mapping.
  */
-const identityOf = ({ caller: { issuer, subject, tenantId, role, tables, topics }, isMapped }: Credentials): string =>
-  JSON.stringify([issuer, isMapped ? null : tenantId, subject ?? [role, tables?.toSorted(), topics?.toSorted()]]);
+function identityOf({ caller: { issuer, subject, tenantId, role, tables, topics }, isMapped }: Credentials): string {
+  // Every release must derive the same text, or a client would lose its session during an upgrade.
+  const rights = [role, tables?.toSorted(), ...(topics === undefined ? [] : [topics.toSorted()])];
+  return JSON.stringify([issuer, isMapped ? null : tenantId, subject ?? rights]);
+}
 
 /**
  * The authorization point: every client message and admin route of an authenticated caller passes through it before
