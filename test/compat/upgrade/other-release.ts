@@ -20,7 +20,9 @@ export function otherRelease(
     if (name !== 'cli') symlinkSync(join(repository, 'packages', name), join(directory, 'packages', name));
 
   const bundle = join(directory, cli, 'dist/bundle');
-  const chunks = new Map(readdirSync(bundle).map((name) => [name, readFileSync(join(bundle, name), 'utf8')]));
+  // Only Jest loads the CommonJS files.
+  const names = readdirSync(bundle).filter((name) => !name.endsWith('.cjs'));
+  const chunks = new Map(names.map((name) => [name, readFileSync(join(bundle, name), 'utf8')]));
   const patch = (constant: string, end: 'oldest' | 'newest'): void => {
     const [name, text] = applyPatch(chunks, {
       directory: cli,
