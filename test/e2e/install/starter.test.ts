@@ -74,7 +74,8 @@ test('its application runs, and takes the changes of the tutorial while it does'
   const browser = new Browser();
   onTestFinished(() => browser.stop());
   await Promise.all([browser.start(), dev.prints('in two tabs')]);
-  const { page, complaints } = await browser.visit(/Open (\S+)/.exec(dev.out)[1], 'form');
+  const address = /Open (\S+)/.exec(dev.out)[1];
+  let { page, complaints } = await browser.visit(address, 'form');
   const shows = (selector: string, ...expected: string[]) =>
     expect.poll(() => page.locator(selector).allTextContents(), { timeout: 30_000 }).toEqual(expected);
   const Email = 'ada@example.com';
@@ -115,7 +116,14 @@ test('its application runs, and takes the changes of the tutorial while it does'
 
   followTutorial(app);
   await until('dev reloads', () => dev.err.includes('Reloaded the functions'));
-  await page.getByPlaceholder('Search').fill('te');
+  const search = () => page.getByPlaceholder('Search').fill('te');
+  await search().catch(async (error) => {
+    // The renderer of Chromium 156 has ended with a segmentation fault while Vite reloaded this page.
+    if (!/crashed/.test(error.message)) throw error;
+    const reopened = await browser.visit(address, 'form');
+    [page, complaints] = [reopened.page, complaints.concat(reopened.complaints)];
+    await search();
+  });
   await shows('output', 'More tea');
   await page.getByTitle('Vote').dblclick();
   await until('dev shows the log of the action', () => dev.err.includes('node 0 idea 1 is popular'));
