@@ -26,12 +26,9 @@
 // replica's. `app` runs the routes; for PostgreSQL it is the Node server. Add rounds if a load that writes has no `checkpoints`.
 // Exits with 1 if a call or a check of the data fails.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { buildCommit } from '../compat/release/build-commit.mjs';
 import { readArguments } from '../e2e/fuzz/processes.mjs';
+import { newestRelease, otherBuild, thisBuild } from './builds.mjs';
 import { compareCosts, costDefaults, plainSystems } from './cost/compare-costs.mjs';
 import { loads as costLoads } from './cost/loads.mjs';
 import { refuse } from './refuse.mjs';
@@ -48,11 +45,9 @@ import { requireFromWorkingDirectory } from './servers.mjs';
  * @property {number} settleSeconds Load before each round's measurement, in which the queues fill.
  */
 
-const repository = fileURLToPath(new URL('../..', import.meta.url));
-const releases = readFileSync(join(repository, 'test/compat/release/releases.ts'), 'utf8').match(/\b[\da-f]{40}\b/g);
 const options = readArguments({
   workloads: 'cost,wholesale,transfers,list,add',
-  against: releases.at(-1),
+  against: newestRelease,
   peers: false,
   rounds: 16,
   seconds: 1,
@@ -121,7 +116,7 @@ if (!(options.rounds >= 1 && options.seconds > 0 && options.warmUp >= 0))
 const workloads = findWorkloads(options.workloads.split(','));
 const chosen = chooseSuites(workloads);
 for (const peer of new Set(chosen.flatMap(({ peers }) => peers))) requirePeer(peer);
-const builds = [{ name: 'this build', checkout: repository }];
+const builds = [thisBuild];
 if (options.against !== 'none') builds.push(otherBuild(options.against));
 
 const [costs, report] = [[], []];
@@ -173,22 +168,6 @@ function requirePeer(peer) {
   } catch {
     refuse(`--peers needs ${library}; install it in any directory, and set NODE_PATH to its node_modules`);
   }
-}
-
-/** @type {(against: string) => { name: string, checkout: string }} */
-function otherBuild(against) {
-  if (existsSync(join(against, 'packages/cli/dist'))) return { name: against, checkout: resolve(against) };
-  const found = spawnSync('git', ['rev-parse', '--verify', `${against}^{commit}`], {
-    cwd: repository,
-    encoding: 'utf8',
-  });
-  if (found.status !== 0)
-    refuse(`${against} is neither a built checkout nor a commit; in a shallow clone, run \`git fetch --unshallow\``);
-  const kept = process.env.RELEASE_BUILDS;
-  const directory = kept ?? mkdtempSync(join(tmpdir(), 'kimberlite-releases-'));
-  if (kept === undefined) process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
-  const name = found.stdout.slice(0, 7);
-  return { name, checkout: buildCommit(found.stdout.trim(), resolve(directory, name)) };
 }
 
 /** @type {(load: string) => Promise<void>} */

@@ -75,7 +75,7 @@ export async function startKimberlite({
       checkpointOp = (await cluster.status(await cluster.primary()))?.checkpoint ?? before;
       return { checkpoints: Number(checkpointOp !== before) };
     },
-    connect: () => connect({ endpoints: cluster.endpoints, ...cluster.access }),
+    connect: (options) => connect({ endpoints: cluster.endpoints, ...cluster.access, ...options }),
     // Idle nodes audit their memory and finish checkpoints, which would slow the system that is being measured.
     pause: () => signalAll('SIGSTOP'),
     async resume() {
