@@ -32,7 +32,12 @@ export class Journey {
     await ada.submit('Add second factor', { password });
     journey.authenticatorUri = await ada.page.innerText('code');
     await screenshot(ada.page, 'invoices-second-factor');
-    await ada.submit('Verify code', { code: currentCode(journey.authenticatorUri) });
+    // The page shows the second factor before better-auth has replaced the session, which clears the page's forms.
+    const hasNewToken = ada.page
+      .waitForResponse('**/verify-totp')
+      .then(() => ada.page.waitForRequest('**/kimberlite-token'))
+      .then((request) => request.response());
+    await Promise.all([ada.submit('Verify code', { code: currentCode(journey.authenticatorUri) }), hasNewToken]);
     await ada.sees('You have a second factor');
     await ada.submit('Create organization', { name: 'Engines' });
     await ada.submit('Invite', { email: graceAccount.email });
