@@ -48,7 +48,8 @@ const habits = {
     useradd --system kimberlite-archiver
     install -d -m 750 -g kimberlite-archiver /etc/kimberlite-archiver
     cd /opt/kimberlite/deploy/systemd
-    install -m 644 /etc/kimberlite/ca.pem /srv/admin.token /etc/kimberlite-archiver
+    install -m 644 /etc/kimberlite/ca.pem /etc/kimberlite-archiver
+    install -m 644 /srv/admin.token "$(sed -n 's/^KIMBERLITE_TOKEN_FILE=//p' archiver.env)"
     sed 's/[.]internal//g' archiver.env >/etc/kimberlite-archiver/archiver.env
     cp kimberlite-archiver.service /etc/systemd/system
     systemctl enable --now kimberlite-archiver`,
