@@ -42,7 +42,7 @@ export function stage(directory) {
   for (const path of folders) writePage(path, folderPage(path), unlisted);
   for (const path of files) {
     cpSync(join(root, path), join(directory, 'public/raw', path));
-    const text = path.endsWith('.md') ? read(path).replace(/^<!--.*-->\n/, '') : filePage(path);
+    const text = path.endsWith('.md') ? read(path).replace(/^<!--.*-->\n/gm, '') : filePage(path);
     writePage(path, text, path.endsWith('.md') && !text.startsWith('# Moved\n') ? {} : unlisted);
   }
   writeFileSync(join(directory, 'public/llms.txt'), llmsText());

@@ -1,7 +1,7 @@
 // Calls on a table of several times the cache, on three nodes. Linux only.
 //
 //   npm run bench -- cache [--loads skewed,uuid] [--cache-mib 64] [--times 8] [--row-bytes 400] [--rounds 4] [--seconds 5]
-//     [--callers 256] [--directory DIR]
+//     [--callers 256] [--directory DIR] [--json]
 //   npm run bench -- cache --loads index [--rows 500000] [--cache-mib 64] [--checkout DIR,DIR] [--unique] [--rounds 4]
 //
 //   skewed  Reads and updates in equal parts, nine in ten on a range of half the cache. Beside a cache that holds everything.
@@ -21,7 +21,7 @@ import { compareInRounds, startClient } from './rounds.mjs';
 const sizes = { cacheMib: 64, times: 8, rowBytes: 400, rounds: 4, seconds: 5, callers: 256 };
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const ofIndex = { rows: 500_000, checkout, unique: false };
-const options = readArguments({ loads: 'skewed,uuid', ...sizes, ...ofIndex, directory: tmpdir() });
+const options = readArguments({ loads: 'skewed,uuid', ...sizes, ...ofIndex, directory: tmpdir(), json: false });
 const { cacheMib, times, callers, seconds } = options;
 const rows = Math.ceil((times * cacheMib * 2 ** 20) / options.rowBytes);
 const others = { skewed: ['kimberlite', 4 * times * cacheMib], uuid: ['postgres', cacheMib] };
@@ -37,6 +37,7 @@ function systemsOf(load) {
   return paths.flatMap((path) => counts.map((count) => [`${count} rows, ${path}`, { checkout: path, rows: count }]));
 }
 
+const report = [];
 for (const load of options.loads.split(',')) {
   const systems = [];
   try {
@@ -46,8 +47,11 @@ for (const load of options.loads.split(',')) {
       await systems.at(-1).ask({ callers, warmUp: 0, seconds });
     }
     const table = await compareInRounds(systems, options.rounds, ({ ask }) => ask({ callers, warmUp: 0.3, seconds }));
-    console.table(table.map((row) => ({ load, ...row })));
+    const labelled = table.map((row) => ({ load, ...row }));
+    report.push(...labelled);
+    if (!options.json) console.table(labelled);
   } finally {
     await Promise.all(systems.map(({ stop }) => stop()));
   }
 }
+if (options.json) console.log(JSON.stringify(report));

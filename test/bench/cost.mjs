@@ -1,6 +1,6 @@
 // What a call costs the primary's thread, without sockets, disks or the sandbox. Linux only.
 //
-//   npm run bench -- cost [--loads orders,list] [--systems .,sqlite,maps] [--runs 4] [--turns 100] [--warm-up 100] [--rows 100000]
+//   npm run bench -- cost [--loads orders,list] [--systems this,sqlite,maps] [--runs 4] [--turns 100] [--warm-up 100] [--rows 100000]
 //     [--per-op 16] [--overlap] [--backup] [--checkpoint-turns N] [--quick] [--profile] [--json]
 //
 //   orders        TPC-C's new-order and payment in turn
@@ -11,8 +11,8 @@
 //   transfers     Two increments in a transaction, as commands
 //
 // --loads    Default: all.
-// --systems  Built checkouts from release 0.5.0 on, `sqlite` (in memory; needs Node 24) and `maps` (objects in Maps, without history,
-//            hashes or rollback). Name a checkout twice to see the noise.
+// --systems  `this` build, built checkouts from release 0.5.0 on, `sqlite` (in memory; needs Node 24) and `maps` (objects in Maps,
+//            without history, hashes or rollback). Name a checkout twice to see the noise.
 // --runs     How often to start new processes. Each process compiles the code a little differently.
 // --turns    Measured turns in a run, after those of --warm-up. A turn takes some tens of milliseconds.
 // --per-op   Calls in an op. Default: 16, and 128 for transfers.
@@ -30,15 +30,15 @@
 // steadier, but leaves out rare work such as full collections.
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { readArguments } from '../e2e/fuzz/processes.mjs';
+import { thisBuild } from './builds.mjs';
 import { compareCosts, costDefaults, plainSystems } from './cost/compare-costs.mjs';
 import { loads } from './cost/loads.mjs';
 import { refuse } from './refuse.mjs';
 
 const options = readArguments({
   loads: Object.keys(loads).join(),
-  systems: [fileURLToPath(new URL('../..', import.meta.url)), ...plainSystems].join(),
+  systems: ['this', ...plainSystems].join(),
   ...costDefaults,
   ...(process.argv.includes('--quick') && { runs: 1, turns: 50, warmUp: 50, rows: 20_000 }),
   quick: false,
@@ -53,6 +53,7 @@ for (const load of chosen)
   if (!Object.hasOwn(loads, load)) refuse(`unknown load ${load}; known: ${Object.keys(loads)}`);
 const systems = options.systems.split(',').map((name) => {
   if (plainSystems.includes(name)) return { name };
+  if (name === 'this') return { name, checkout: thisBuild.checkout };
   if (existsSync(join(name, 'packages/wire/dist'))) return { name, checkout: resolve(name) };
   return refuse(`${name} is not a built checkout; the other systems on this version of Node are: ${plainSystems}`);
 });

@@ -1,6 +1,7 @@
 // An empty node joins a cluster that takes random updates: the number of state syncs, and their rate beside a plain copy of the packs.
 //
 //   npm run bench -- join [--mib 2048] [--row-bytes 4000] [--cache-mib 64] [--updates 500] [--checkout DIR] [--directory DIR]
+//     [--json]
 //
 // `--updates` is the offered rate per second. A backup's directory is deleted and recovered. The copy writes and syncs a peer's packs
 // on the same disk before the updates begin, with the system's cache of files as it is. The exit code is 1 unless one sync sufficed.
@@ -25,7 +26,7 @@ const joining = { timeoutMs: 3_600_000, everyMs: 100 };
 
 const here = fileURLToPath(new URL('../..', import.meta.url));
 const sizes = { mib: 2048, rowBytes: 4000, cacheMib: 64, updates: 500 };
-const options = readArguments({ ...sizes, checkout: here, directory: tmpdir() });
+const options = readArguments({ ...sizes, checkout: here, directory: tmpdir(), json: false });
 const checkout = resolve(options.checkout);
 const root = mkdtempSync(join(options.directory, 'kimberlite-join-'));
 const rows = Math.ceil((options.mib * mebibyte) / options.rowBytes);
@@ -48,8 +49,13 @@ try {
   const updatesPerSecond = await load.stop();
   await cluster.converged(patient.timeoutMs);
   await db.close();
-  console.table({ 'state sync': rateOf(joined.mib, joined.syncSeconds), 'plain copy': copy });
-  console.log({ syncs, caughtUpSeconds: rounded(joined.seconds), updatesPerSecond, peerDiskMiB: joined.peerDiskMiB });
+  const sync = rateOf(joined.mib, joined.syncSeconds);
+  const rest = { syncs, caughtUpSeconds: rounded(joined.seconds), updatesPerSecond, peerDiskMiB: joined.peerDiskMiB };
+  if (options.json) console.log(JSON.stringify({ sync, copy, ...rest }));
+  else {
+    console.table({ 'state sync': sync, 'plain copy': copy });
+    console.log(rest);
+  }
   process.exitCode = syncs === 1 ? 0 : 1;
 } finally {
   await cluster.close();

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 
 const names =
   `compare actions apply-rate beside-etcd beside-release broadcast cache cold-start contention cost failover growth idle join machine migration
-  move new-primary pages pgexercises profile queries reads real-time relations search secure slow-links soak start tenants transfers watchers wholesale`.split(
+  move new-primary pages pgexercises profile queries reads real-time relations search secure slow-links soak start tables tenants transfers watchers wholesale`.split(
     /\s+/,
   );
 

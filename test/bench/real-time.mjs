@@ -1,6 +1,7 @@
 // Presence, channels and guarded queries on three nodes with TLS, each user with a token and a client. Linux only.
 //
 //   npm run bench -- real-time [--loads presence,messages] [--rounds 4] [--seconds 4] [--cursors 50] [--members 1000] [--rate 5]
+//     [--json]
 //
 // presence  Each of --cursors users moves a cursor 20 times a second. A plain `ws` relay without TLS carries the same
 //           load in alternating rounds, and a bystander's write is timed with and without the load.
@@ -24,6 +25,7 @@ const options = readArguments({
   cursors: 50,
   members: 1000,
   rate: 5,
+  json: false,
 });
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-real-time-'));
 process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
@@ -79,9 +81,9 @@ async function alternate(loads) {
   }
   const medians = (own) =>
     Object.keys(own[0]).map((figure) => [figure, +median(own.map((run) => run[figure])).toFixed(2)]);
-  console.table(
-    Object.fromEntries(Object.entries(runs).map(([name, own]) => [name, Object.fromEntries(medians(own))])),
-  );
+  const rows = Object.fromEntries(Object.entries(runs).map(([name, own]) => [name, Object.fromEntries(medians(own))]));
+  if (options.json) console.log(JSON.stringify(rows));
+  else console.table(rows);
 }
 
 let delays = [];

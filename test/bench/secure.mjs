@@ -1,6 +1,6 @@
 // Throughput with TLS and tokens, against plain text, on three nodes.
 //
-//   npm run bench -- secure [--rounds 3] [--seconds 5] [--levels 1,100,1000]
+//   npm run bench -- secure [--rounds 3] [--seconds 5] [--levels 1,100,1000] [--json]
 //
 // Both clusters run throughout and are loaded in turn, in alternating order. The result is the median of the rounds' ratios.
 import { spawn, spawnSync } from 'node:child_process';
@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { median, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 
-const options = readArguments({ rounds: 3, seconds: 5, levels: '1,100,1000', basePort: 31_001 });
+const options = readArguments({ rounds: 3, seconds: 5, levels: '1,100,1000', basePort: 31_001, json: false });
 const directory = mkdtempSync(join(tmpdir(), 'kimberlite-secure-'));
 const children = [];
 
@@ -46,6 +46,7 @@ function opsPerSecond(cluster, mode, clients) {
 
 try {
   const clusters = { plain: await start(false), secure: await start(true) };
+  const report = [];
   for (const mode of ['write', 'read']) {
     for (const cluster of Object.values(clusters)) opsPerSecond(cluster, mode, 100);
     for (const clients of options.levels.split(',')) {
@@ -56,11 +57,14 @@ try {
       const rate = (name) => `${name} ${Math.round(median(rounds.map((round) => round[name])))}/s`;
       const ratios = rounds.map(({ plain, secure }) => secure / plain);
       const each = ratios.map((ratio) => ratio.toFixed(2)).join(' ');
+      report.push({ mode, clients: Number(clients), ratio: median(ratios), ratios });
+      if (options.json) continue;
       console.log(
         `${mode}, ${clients} callers: ${rate('plain')}, ${rate('secure')}, ratio ${median(ratios).toFixed(2)} (${each})`,
       );
     }
   }
+  if (options.json) console.log(JSON.stringify(report));
 } finally {
   for (const { child } of children) child.kill();
   await Promise.all(children.map(({ exited }) => exited));

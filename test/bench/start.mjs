@@ -1,7 +1,7 @@
 // Time from the start of one node to its first write, by the number of rows and beside other builds. Linux only.
 //
 //   npm run bench -- start [--rows 0,10000000] [--row-bytes 100] [--cache-mib MIB] [--checkout DIR,DIR] [--rounds 3]
-//     [--history-mib MIB] [--binary] [--replay] [--directory DIR]
+//     [--history-mib MIB] [--binary] [--replay] [--directory DIR] [--json]
 //
 // A client inserts the rows and takes a checkpoint; with --replay, the node is killed after the last insert instead. Each round starts
 // the node, reads the last row, writes one and kills the node. Finally, queries check every row. The system's cache of files is left
@@ -20,7 +20,15 @@ import { startKimberlite } from './servers.mjs';
 
 const here = fileURLToPath(new URL('../..', import.meta.url));
 const sizes = { rows: '0,10000000', rowBytes: 100, cacheMib: 0, historyMib: 0, rounds: 3 };
-const options = readArguments({ ...sizes, binary: false, replay: false, checkout: here, directory: tmpdir() });
+const options = readArguments({
+  ...sizes,
+  binary: false,
+  replay: false,
+  checkout: here,
+  directory: tmpdir(),
+  json: false,
+});
+const say = options.json ? console.error : console.log;
 const root = mkdtempSync(join(options.directory, 'kimberlite-start-'));
 const text = options.binary ? new Uint8Array(randomBytes(options.rowBytes)) : 'v'.repeat(options.rowBytes);
 const settings = options.cacheMib > 0 ? { cacheBytes: options.cacheMib * 2 ** 20 } : {};
@@ -34,13 +42,14 @@ try {
       const db = await node.connect();
       await createFilledTable(db, rows, () => ({ text }), options.historyMib * 2 ** 20);
       if (!options.replay) await checkpoint(db, node.cluster);
-      console.log('loaded', rows, usage(node.cluster));
+      say('loaded', rows, usage(node.cluster));
       await db.close();
       await node.cluster.signal(0, 'SIGKILL');
     }
   }
   const table = await compareInRounds(systems, options.rounds, restart);
-  console.table(table, ['system', 'seconds', 'cpuSeconds', 'peakMiB', 'ratio', 'range']);
+  if (options.json) console.log(JSON.stringify(table));
+  else console.table(table, ['system', 'seconds', 'cpuSeconds', 'peakMiB', 'ratio', 'range']);
   for (const system of systems.filter(({ checkout }) => checkout === resolve(here))) await checkRows(system);
 } finally {
   await Promise.all(systems.map(({ cluster }) => cluster.close()));
@@ -66,7 +75,7 @@ async function checkRows({ cluster, connect, rows }) {
     const result = await db.tenant(1).table('t').query(query, patient);
     assert.deepEqual(result.rows, [{ count: Math.min(step, rows - from) }]);
   }
-  console.log('checked', rows, usage(cluster));
+  say('checked', rows, usage(cluster));
   await db.close();
 }
 

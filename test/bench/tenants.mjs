@@ -1,7 +1,7 @@
 // What a small tenant, a call and a connected user cost a secure cluster. Linux only.
 //
 //   npm run bench -- tenants [--tenants 1000] [--calls 5000] [--users 200] [--user-calls 2000] [--user-callers 10]
-//     [--nodes 3] [--directory DIR]
+//     [--nodes 3] [--directory DIR] [--json]
 //
 // Each tenant has the four tables, four indexes, 50 rows and one timer of tenant-functions.mjs. Of the calls, four in five
 // are query functions, and the others mutations that write two rows. A user has a client, a token and five live queries. Heap and
@@ -23,7 +23,8 @@ import { copyModule, range, until, untilNewestProtocol } from './servers.mjs';
 import { counts, createTenant } from './tenant-functions.mjs';
 
 const sizes = { tenants: 1000, calls: 5000, users: 200, userCalls: 2000, userCallers: 10 };
-const options = readArguments({ ...sizes, nodes: 3, directory: tmpdir() });
+const options = readArguments({ ...sizes, nodes: 3, directory: tmpdir(), json: false });
+const say = options.json ? console.error : console.log;
 const directory = mkdtempSync(join(options.directory, 'kimberlite-tenants-'));
 const preload = JSON.stringify(fileURLToPath(new URL('live-memory.cjs', import.meta.url)));
 const cluster = await ProcessCluster.create({
@@ -48,17 +49,19 @@ try {
   const db = await open();
   const apis = range(options.tenants).map((i) => db.tenant(i + 1).functions());
   const empty = await memory();
-  await createTenants(db, apis);
+  const data = await createTenants(db, apis);
   await inLanes(apis.length, callers, (i) => call(apis[i], i));
-  await measureCalls('a call of one backend for all tenants', apis, options.calls, callers);
-  reportMemory('a tenant, on each node', empty, await memory(), options.tenants * replicas.length);
-  await measureCheckpoint('after the calls', db, apis);
-  await measureCheckpoint('with one changed tenant', db, apis);
-  await measureScrape();
-  await measureUsers();
+  const backendCall = await measureCalls('a call of one backend for all tenants', apis, options.calls, callers);
+  const tenant = reportMemory('a tenant, on each node', empty, await memory(), options.tenants * replicas.length);
+  const all = await measureCheckpoint('after the calls', db, apis);
+  const one = await measureCheckpoint('with one changed tenant', db, apis);
+  const scrape = await measureScrape();
+  const users = await measureUsers();
   await db.close();
-  await measureRestart();
+  const restart = await measureRestart();
   reportMemory('a tenant after the restart, on each node', empty, await memory(), options.tenants * replicas.length);
+  const report = { data, tenant, backendCall, checkpoints: { one, all }, scrape, ...users, restart };
+  if (options.json) console.log(JSON.stringify(report));
 } finally {
   await cluster.close();
   rmSync(directory, { recursive: true, force: true });
@@ -104,10 +107,12 @@ async function memory() {
 }
 
 function reportMemory(what, before, after, count) {
-  const each = (field) => kib(sum(after.map((usage, i) => usage[field] - before[i][field])) / count);
+  const bytes = (field) => sum(after.map((usage, i) => usage[field] - before[i][field])) / count;
+  const each = (field) => kib(bytes(field));
   const peaks = replicas.map((replica) => Math.round(memoryMiB(cluster.pid(replica)).peak));
   const sizes = `heap ${each('heapUsed')}, buffers ${each('external')}, resident ${each('rss')}`;
-  console.log(`${what}: ${sizes}; the nodes peaked at ${peaks.join(', ')} MiB`);
+  say(`${what}: ${sizes}; the nodes peaked at ${peaks.join(', ')} MiB`);
+  return { heapUsed: bytes('heapUsed'), external: bytes('external'), rss: bytes('rss') };
 }
 
 /** The sizes of a node's files whose names contain `kind`. */
@@ -119,7 +124,7 @@ function fileSizes(kind) {
 
 async function createTenants(db, apis) {
   const { seconds, primary } = await timed(() => inLanes(options.tenants, callers, (i) => createTenant(db, i + 1)));
-  console.log(
+  say(
     `created ${options.tenants} tenants in ${seconds.toFixed(1)} s, with ${primary.toFixed(1)} s of the primary's CPU`,
   );
   await measureCheckpoint('of the new tenants', db, apis);
@@ -129,7 +134,8 @@ async function createTenants(db, apis) {
     .query({ where: { tenantId: options.tenants } });
   const [{ usedBytes, historyBytes }] = rows;
   const packed = sum(fileSizes('pack')) / options.tenants;
-  console.log(`a tenant: usedBytes ${kib(usedBytes)}, historyBytes ${kib(historyBytes)}, in packs ${kib(packed)}`);
+  say(`a tenant: usedBytes ${kib(usedBytes)}, historyBytes ${kib(historyBytes)}, in packs ${kib(packed)}`);
+  return { usedBytes, historyBytes };
 }
 
 function call(api, number) {
@@ -143,7 +149,8 @@ async function measureCalls(what, apis, count, lanes) {
   const { seconds, primary, backup } = await timed(() => run(count));
   const each = (cpu) => `${Math.round((cpu * 1e6) / count)} µs`;
   const rate = Math.round(count / seconds);
-  console.log(`${what}: CPU ${each(primary)} on the primary, ${each(backup)} on a backup; ${rate} a second`);
+  say(`${what}: CPU ${each(primary)} on the primary, ${each(backup)} on a backup; ${rate} a second`);
+  return { primaryUs: (primary * 1e6) / count, backupUs: (backup * 1e6) / count };
 }
 
 async function measureCheckpoint(what, db, [api]) {
@@ -162,9 +169,8 @@ async function measureCheckpoint(what, db, [api]) {
   await writing;
   const file = kib(Math.max(...fileSizes('checkpoint')));
   const time = `${seconds.toFixed(1)} s, CPU ${primary.toFixed(1)} s`;
-  console.log(
-    `checkpoint ${what}: ${time}, a file of ${file}; the longest write beside it took ${longestMs.toFixed(0)} ms`,
-  );
+  say(`checkpoint ${what}: ${time}, a file of ${file}; the longest write beside it took ${longestMs.toFixed(0)} ms`);
+  return { seconds, longestMs };
 }
 
 async function measureScrape() {
@@ -172,9 +178,9 @@ async function measureScrape() {
   const access = { ca: cluster.access.tls.ca(), headers: { authorization: `Bearer ${cluster.access.token()}` } };
   const scrape = async () => text((await once(get(url, access), 'response'))[0]);
   const { result, seconds } = await timed(scrape);
-  console.log(
-    `a scrape: ${(seconds * 1000).toFixed(0)} ms, ${result.match(/^\w/gm).length} series, ${kib(result.length)}`,
-  );
+  const series = result.match(/^\w/gm).length;
+  say(`a scrape: ${(seconds * 1000).toFixed(0)} ms, ${series} series, ${kib(result.length)}`);
+  return { seconds, series };
 }
 
 async function measureUsers() {
@@ -194,12 +200,16 @@ async function measureUsers() {
   });
   const idle = await timed(() => sleep(idleMs));
   const share = (cpu) => `${((100 * cpu) / idle.seconds).toFixed(0)}%`;
-  console.log(
-    `${options.users} idle users: the primary uses ${share(idle.primary)} of a core, a backup ${share(idle.backup)}`,
+  say(`${options.users} idle users: the primary uses ${share(idle.primary)} of a core, a backup ${share(idle.backup)}`);
+  const user = reportMemory('a user, on all nodes together', before, await memory(), options.users);
+  const userCall = await measureCalls(
+    'a call of a user, with its live results',
+    apis,
+    options.userCalls,
+    options.userCallers,
   );
-  reportMemory('a user, on all nodes together', before, await memory(), options.users);
-  await measureCalls('a call of a user, with its live results', apis, options.userCalls, options.userCallers);
   await Promise.all(clients.map((client) => client.close()));
+  return { idle: { primaryPercent: (100 * idle.primary) / idle.seconds }, user, userCall };
 }
 
 async function measureRestart() {
@@ -209,8 +219,10 @@ async function measureRestart() {
   await cluster.primary(patient.timeoutMs);
   const db = await open();
   await db.tenant(options.tenants).functions().comment({ taskId: 0 }, patient);
-  const time = `${((performance.now() - beganAt) / 1000).toFixed(1)} s, CPU ${cpuSeconds(cluster.pid(0))} s`;
-  console.log(`restart of all nodes, until the first write: ${time}`);
+  const seconds = (performance.now() - beganAt) / 1000;
+  const time = `${seconds.toFixed(1)} s, CPU ${cpuSeconds(cluster.pid(0))} s`;
+  say(`restart of all nodes, until the first write: ${time}`);
   await db.close();
   await cluster.converged(patient.timeoutMs);
+  return { seconds };
 }
