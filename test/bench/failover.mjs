@@ -152,7 +152,9 @@ async function gapsOf(system, { inject, undo, overHttp, isFollowed, ofBackup }) 
   const writer = overHttp ? { write: () => system.writeOverHttp(backup) } : system;
   const gaps = isFollowed ? await standstills(system, member, action) : [['writes', await underLoad(writer, action)]];
   await undo?.(system, member);
-  if ((await system.steady()) === primary && !ofBackup) throw new Error(`member ${primary} is still the primary`);
+  // Writes went on while a member was away, so it had been replaced. etcd may elect it again when it returns.
+  if ((await system.steady()) === primary && undo === undefined)
+    throw new Error(`member ${primary} is still the primary`);
   return gaps;
 }
 
