@@ -13,7 +13,7 @@ export type Step =
   /** Runs every `of`th canary, from the `index`th. */
   | { readonly type: 'canaries'; readonly index: number; readonly of: number };
 
-/** A part takes under an hour on two slow cores, so that a release can be checked in pieces. */
+/** A part takes about an hour at most on two slow cores, so that a release can be checked in pieces. */
 export interface Part {
   readonly name: string;
   readonly stage: Stage;
@@ -92,7 +92,7 @@ function longParts(files: readonly string[]): Part[] {
   const long = files.filter((path) => groupOf(path) === 'release');
   return [...new Set(long.map(releasePartOf))].sort().flatMap((name): Part | Part[] => {
     const own = long.filter((path) => releasePartOf(path) === name);
-    const env = name === 'hosts-soak' ? { TEST_SOAK_MINUTES: '40', ...allCases } : allCases;
+    const env = name === 'hosts-soak' ? { TEST_SOAK_MINUTES: '60', ...allCases } : allCases;
     if (name !== 'hosts-drills') return { name, stage: 'release', env, steps: [tests(own)] };
     // Its two tests take half an hour each. The second pattern also selects any test that is added.
     return ['on 5 hosts', '^(?!.*on 5 hosts)'].map((pattern, index) => ({
