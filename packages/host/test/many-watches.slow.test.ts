@@ -18,6 +18,8 @@ class Rig {
   isCongested = false;
   messages = 0;
   nowUs = 0;
+  usPerMessage = 0;
+  readonly pauses = [];
   readonly clients = new Map();
   readonly watches = new Watches({
     segments: { readUs: 0, hold: () => () => {} },
@@ -25,6 +27,7 @@ class Rig {
     ports: {
       clock: { read: () => ({ monotonicUs: this.nowUs }) },
       clients: { send: () => {}, waitingBytes: () => (this.isCongested ? 1e9 : 0), close: () => {} },
+      network: { expectPause: (pauseMs) => this.pauses.push(pauseMs) },
       timers: { set: () => {}, cancel: () => {}, defer: () => {} },
       metrics: { count: () => {}, gauge: () => {} },
     },
@@ -82,6 +85,7 @@ class Rig {
 
   private receive(message): void {
     this.messages += 1;
+    this.nowUs += this.usPerMessage;
     const complete = (client, through: number) => {
       expect(through).toBeGreaterThanOrEqual(client.through);
       client.through = through;
@@ -191,6 +195,44 @@ describe('the work for 2,000 watches', () => {
     expect(crowd.filter(({ changes }) => changes.length > 0).length).toBeLessThan(200);
     rig.settle();
     expect(crowd.every(({ changes }) => changes.length === 1)).toBe(true);
+  });
+});
+
+describe('a broadcast does not cost the primary its view', () => {
+  /** Publishes to 4,000 watches, with long waits between the slices, and returns the most messages of one slice. */
+  function largestSlice(rig: Rig, connectionOf: (i: number) => number): number {
+    const crowd = range(4_000).map((i) => rig.open({ topic: 'news' }, { connection: connectionOf(i) }));
+    rig.settle();
+    rig.run(publish('news', 1));
+    const counts = [];
+    while (rig.isScheduled) {
+      const before = rig.messages;
+      rig.nowUs += 100_000;
+      rig.runSlice();
+      counts.push(rig.messages - before);
+    }
+    expect(crowd.every(({ changes }) => changes.length === 1)).toBe(true);
+    return Math.max(...counts);
+  }
+
+  test('a slice writes to a limited number of connections, but sends more messages to one', () => {
+    expect(largestSlice(new Rig(), (i) => 10 + i)).toBeLessThan(1_200);
+    expect(largestSlice(new Rig(), () => 1)).toBeGreaterThan(1_200);
+  });
+
+  test('a slice ends by the clock on a slow host', () => {
+    const rig = new Rig();
+    rig.usPerMessage = 50;
+    expect(largestSlice(rig, () => 1)).toBeLessThan(1_200);
+  });
+
+  test.each([
+    [1_000, []],
+    [4_000, [200]],
+  ])('a node with watches of %i connections announces pauses of %j ms', (connections, pauses) => {
+    const rig = new Rig();
+    largestSlice(rig, (i) => 10 + (i % connections));
+    expect([...new Set(rig.pauses)]).toEqual(pauses);
   });
 });
 

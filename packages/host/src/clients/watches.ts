@@ -28,6 +28,19 @@ const slotWork = 1_024;
  */
 const sliceWorkMax = 20_480;
 const waitedShare = 0.5;
+/**
+ * Two further limits end a slice, because its units leave costs out. With thousands of watches, a unit takes several
+ * microseconds, since their data is not in the CPU's cache. And each connection that gets a message costs a system call
+ * after the slice.
+ */
+const sliceUsMax = sliceWorkMax;
+const receiversMax = 512;
+/**
+ * The last step of a garbage collection cannot be divided, and it grows with the connections that have watches. A node
+ * with many of them asks its peers to wait this much longer for each.
+ */
+const pauseMsPerWatcher = 0.05;
+const announcedWatchersMin = 2_048;
 /** Work to end one watch. */
 const endWork = 8;
 /**
@@ -48,7 +61,7 @@ const noChanges = new Uint8Array(0);
 export interface WatchesOptions<State>
   extends Pick<LivePorts<State>, 'branch' | 'segments' | 'shares' | 'send' | 'versionOf'> {
   readonly hasher: Hasher;
-  readonly ports: Pick<Ports, 'clients' | 'clock' | 'timers' | 'metrics' | 'heap' | 'timeWatches'>;
+  readonly ports: Pick<Ports, 'clients' | 'clock' | 'network' | 'timers' | 'metrics' | 'heap' | 'timeWatches'>;
   readonly feed: ChangeFeed<State> & { readonly position: (state: State) => number };
   /** The applied state; null while it is not loaded or not trusted. */
   readonly state: () => State | null;
@@ -95,6 +108,13 @@ export class Watches<State> {
   private isArmed = false;
   /** When the last slice ended, if it left work. */
   private waitingSinceUs: number | null = null;
+  /** The connections that have got a message in the current slice. */
+  private receivers: Set<ConnectionId> | null = null;
+
+  private readonly send: WatchesOptions<State>['send'] = (connection, message) => {
+    this.receivers?.add(connection);
+    this.options.send(connection, message);
+  };
 
   private readonly outlet: WatchOutlet<State> = {
     canSend: ({ credit, connection }) => !credit.isSpent && !this.isCongested(connection),
@@ -104,9 +124,8 @@ export class Watches<State> {
       watch.reported = through ?? watch.reported;
       watch.hasNews ||= body !== null && through !== null;
       const { connection, number } = watch;
-      if (isFree)
-        this.options.send(connection, { type: 'changes', watch: number, through, body: body ?? noChanges, isFree });
-      else this.options.send(connection, { type: 'changes', watch: number, through, body: body ?? noChanges });
+      if (isFree) this.send(connection, { type: 'changes', watch: number, through, body: body ?? noChanges, isFree });
+      else this.send(connection, { type: 'changes', watch: number, through, body: body ?? noChanges });
     },
     park: (watch) => {
       watch.status = 'parked';
@@ -127,7 +146,7 @@ export class Watches<State> {
       position: options.feed.position,
       nowMs: () => options.ports.clock.read().monotonicUs / 1_000,
       setTimer: (afterMs) => options.ports.timers.set('live-call', afterMs),
-      send: options.send,
+      send: this.send,
       branch: options.branch,
       segments: options.segments,
       shares: options.shares,
@@ -298,20 +317,28 @@ export class Watches<State> {
     const { waitingSinceUs } = this;
     this.waitingSinceUs = null;
     if (this.busy.size === 0) return;
-    const { clock } = this.options.ports;
-    const waitedUs = waitingSinceUs === null ? 0 : clock.read().monotonicUs - waitingSinceUs;
+    const { clock, network } = this.options.ports;
+    const watchers = this.byConnection.size;
+    if (watchers >= announcedWatchersMin) network.expectPause?.(watchers * pauseMsPerWatcher);
+    const startUs = clock.read().monotonicUs;
+    const waitedUs = waitingSinceUs === null ? 0 : startUs - waitingSinceUs;
     const workMax = Math.min(Math.max(sliceWork, waitedShare * waitedUs), sliceWorkMax);
     const state = this.options.state();
     if (state === null) this.live.abandonRounds();
+    this.receivers = new Set();
     let work = 0;
+    let isSpent = false;
     // Without a trusted state, run only the periodic review (slot null). The topics stay in `busy` for later.
     for (const slot of state === null ? [null] : this.busy) {
-      if (work >= workMax) break;
       this.busy.delete(slot);
       work += 1 + (slot === null || state === null ? this.continueReview() : this.continueSlot(slot, state));
+      isSpent =
+        work >= workMax || this.receivers.size >= receiversMax || clock.read().monotonicUs - startUs >= sliceUsMax;
+      if (isSpent) break;
     }
+    this.receivers = null;
     this.live.keepCaptured();
-    if (work >= workMax && this.busy.size > 0) this.waitingSinceUs = clock.read().monotonicUs;
+    if (isSpent && this.busy.size > 0) this.waitingSinceUs = clock.read().monotonicUs;
     if (state === null ? this.review !== null : this.busy.size > 0) this.options.schedule();
   }
 
@@ -486,7 +513,7 @@ export class Watches<State> {
         const end = Math.min(watches.length, next + reviewedMax);
         let work = 4;
         while (next < end && work < slotWork) work += this.reviewWatch(state, watches[next++] as Watch<State>, report);
-        for (const message of report.messages()) this.options.send(connection, message);
+        for (const message of report.messages()) this.send(connection, message);
         yield work;
       }
     }
@@ -570,7 +597,7 @@ export class Watches<State> {
 
   private end(watch: Watch<State>, reason: WatchEnded['reason'], oldest: number | null, message: string): void {
     this.close(watch.connection, watch.number, reason === 'elsewhere');
-    this.options.send(watch.connection, { type: 'watch-ended', watch: watch.number, reason, oldest, message });
+    this.send(watch.connection, { type: 'watch-ended', watch: watch.number, reason, oldest, message });
   }
 }
 

@@ -13,8 +13,8 @@ export interface Network {
   readonly flush?: () => void;
   /** Sends the buffered frames now. Unlike `flush`, it assumes that the event loop keeps running. */
   readonly transmit?: () => void;
-  /** Asks the peers to extend their failure timeouts, because this process may block. */
-  readonly expectPause?: () => void;
+  /** Asks the peers to extend their failure timeouts, because this process may block, at most for `pauseMs` if it is given. */
+  readonly expectPause?: (pauseMs?: number) => void;
   /** Reports the durable incarnation and view of a message's sender. Omit it if no peer history is kept. */
   readonly heard?: (from: ReplicaId, incarnation: number, view: number) => void;
   /**

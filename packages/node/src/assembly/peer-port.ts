@@ -63,7 +63,8 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
     },
     pausing: (from, pauseMs) => node.pauses.received(from, pauseMs),
     arrivals: (from) => bulkArrivals(node.timers, () => node.host.peerSending(from)),
-    mayFallSilent: () => node.pauses.announceProgress(),
+    mayFallSilent: (pauseMs) =>
+      pauseMs === undefined ? node.pauses.announceProgress() : node.pauses.announce(pauseMs),
     connected: (peer) => node.host.peerConnected(peer),
     exited: (peer) => node.host.peerDown(peer),
     groupMismatch: (message) => {

@@ -56,7 +56,7 @@ export interface PeerNetworkOptions {
   /** Returns the function that counts the large reads of a new connection. */
   readonly arrivals?: (from: ReplicaId) => (bytes: number) => void;
   /** Called when this node may be unable to send for a while, so that it can warn its peers. */
-  readonly mayFallSilent?: () => void;
+  readonly mayFallSilent?: (pauseMs?: number) => void;
   /**
    * Supplies and receives zone profiles, which tell peers where a node runs. If it is absent, the node exchanges none.
    */
@@ -222,7 +222,7 @@ export class PeerNetwork implements Network {
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
     this.options.wipedPeerCheck.record(from, { incarnation, view });
 
-  readonly expectPause = (): void => this.options.mayFallSilent?.();
+  readonly expectPause = (pauseMs?: number): void => this.options.mayFallSilent?.(pauseMs);
 
   /**
    * Sends what is buffered, and announces a pause if a link uses TLS. A TLS socket transmits only one write per
