@@ -103,10 +103,12 @@ it("does not repack a projection's conditions for every command during its build
   const aggregates = { n: 'count' } as const;
   const made = kernel.run({ type: 'CreateProjection', ...at, projection: 'p', where, aggregates });
   expect(made).toMatchObject({ result: { state: 'building' } });
+  // CPU time, because a busy host interrupts long work more often than short work.
   const timeOf = (work: () => void): number => {
-    const began = performance.now();
+    const began = process.cpuUsage();
     work();
-    return performance.now() - began;
+    const { user, system } = process.cpuUsage(began);
+    return (user + system) / 1000;
   };
   const readOnceMs = Math.min(...Array.from({ length: 5 }, () => timeOf(() => pack(where))));
   const ms = timeOf(() => kernel.run(...rows.slice(0, 100)));

@@ -43,7 +43,11 @@ it('reads and watches use the near backup, leave it while it is cut off, and ret
   const { nodes, isolate, watchesAt } = await startCluster();
   const writer = await clientOf(nodes);
   const written = await createTable(writer);
-  const primary = (await writer.status()).replicas.findIndex((row) => row.reachable && row.role === 'primary');
+  let primary = -1;
+  await until('a primary answers', async () => {
+    primary = (await writer.status()).replicas.findIndex((row) => row.reachable && row.role === 'primary');
+    return primary !== -1;
+  });
   // The next replica would take over if this busy process lost its primary, so the near one is the last.
   const near = (primary + 2) % 3;
   for (const id of ids) nodes[id].answers.delay(() => (id === near ? 0 : 60));
