@@ -30,15 +30,18 @@ const planted: readonly Planted[] = [
     plants: executedTwice,
     checker: 'exactly-once',
     options: { nodes: 3, faults: ['client-cut', 'crash'], seconds: 10 },
-    firstSeed: 30,
+    firstSeed: 43,
   },
 ];
 
-/** The first run that is worth shrinking: one that ran for long before it failed. */
+/**
+ * The first run that is worth shrinking: one that ran for long before it failed. Even a shrunk run with one fault
+ * can have over 600 events, so a tenth of the run must be well above that.
+ */
 function findFailing({ plants, checker, options, firstSeed }: Planted): RunResult {
   for (let seed = firstSeed; seed < 200; seed++) {
     const result = execute(seed, { ...options, plants });
-    if (result.failure?.kind === checker && result.stats.events > 5_000) return result;
+    if (result.failure?.kind === checker && result.stats.events > 10_000) return result;
   }
   throw new Error(`no seed is caught by ${checker}`);
 }
