@@ -50,7 +50,8 @@ it('reads and watches use the near backup, leave it while it is cut off, and ret
   });
   // The next replica would take over if this busy process lost its primary, so the near one is the last.
   const near = (primary + 2) % 3;
-  for (const id of ids) nodes[id].answers.delay(() => (id === near ? 0 : 60));
+  // A client stays where it is while its round trips vary by half, so the distance must exceed a busy host's stalls.
+  for (const id of ids) nodes[id].answers.delay(() => (id === near ? 0 : 250));
   const table = (await clientOf([nodes[primary]])).tenant(1).table('t');
   const seen: unknown[] = [];
   const watch = table.watch({ from: 0 });
