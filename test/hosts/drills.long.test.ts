@@ -86,13 +86,19 @@ async function passEachScenario(lab: Lab): Promise<void> {
 
 /** Starts a drill, and returns it while its fault is in force. */
 async function midFault(lab: Lab, ...args: readonly string[]) {
-  const drill = startCli(['drill', ...args, ...short, ...allowed], { cwd: lab.directory, bin: lab.bin, env: lab.env });
+  const options = { cwd: lab.directory, bin: lab.bin, env: lab.env };
   const isStruck = () => lab.hosts.some((host) => existsSync(host.path('/run/kimberlite-drill-fault/struck')));
-  await until(`${args[0]} strikes`, () => drill.child.exitCode !== null || isStruck(), slowly.timeout);
-  // The mark precedes the fault.
-  await sleep(300);
-  expect(drill.child.exitCode, drill.err).toBeNull();
-  return drill;
+  for (const deadlineMs = performance.now() + slowly.timeout; ; ) {
+    const drill = startCli(['drill', ...args, ...short, ...allowed], options);
+    await until(`${args[0]} strikes`, () => drill.child.exitCode !== null || isStruck(), slowly.timeout);
+    // The mark precedes the fault.
+    await sleep(300);
+    if (drill.child.exitCode === null) return drill;
+    await drill.ended;
+    // A restarted node loads its release after it has caught up. On shared cores, it may then not answer for seconds.
+    expect(drill.err).toContain('not healthy enough for a drill');
+    expect(performance.now(), drill.err).toBeLessThan(deadlineMs);
+  }
 }
 
 async function healed(lab: Lab): Promise<void> {
