@@ -37,10 +37,11 @@ const hostScript = String.raw`
   descriptors() { for p; do ls /proc/$p/fd || true; done | wc -l; }
   node=$(main kimberlite) archiver=$(main kimberlite-archiver)
   children=$(members kimberlite | grep -vx "$node" || true)
-  # A node keeps each pack open, and their number rises until it merges them. A deleted pack, or a second descriptor
-  # of one, still counts as a descriptor.
-  packs=$({ readlink /proc/$node/fd/* || true; } | sort -u | grep -c '\.pack$' || true)
-  echo pid $node; echo rssMiB $(rss $node); echo openPacks $packs; echo descriptors $(($(descriptors $node) - packs))
+  # A node keeps up to two descriptors for each pack, and the number of packs rises until it merges them. Further
+  # descriptors, and those of a deleted pack, are counted.
+  packs=$({ readlink /proc/$node/fd/* || true; } | awk '/\.pack$/ && seen[$0]++ < 2 { n++ } END { print n + 0 }')
+  echo pid $node; echo rssMiB $(rss $node)
+  echo packDescriptors $packs; echo descriptors $(($(descriptors $node) - packs))
   echo children $(echo $children | wc -w)
   echo childRssMiB $(rss $children); echo childDescriptors $(descriptors $children)
   echo archiverRssMiB $(rss $archiver); echo archiverDescriptors $(descriptors $archiver)
