@@ -39,6 +39,8 @@ it('formats once, and never again after a lost volume, a rollback, a sync or a r
   k.hosts.unschedulable.delete('shop-0');
   await k.logged('shop-0', 'prepare', 'is ready for replica 0');
   await k.deletePods('shop-0');
+  // If the old pod became part of the majority, its hook would keep it until the third pod is ready.
+  await k.until('the pod is replaced', () => k.hosts.pod('shop-0') !== undefined);
   k.hosts.unschedulable.delete('shop-1');
   await k.until('two pods are ready', () => ['shop-0', 'shop-1'].every((pod) => k.hosts.pod(pod)?.isReady));
   await k.write('shop', 1);
