@@ -12,7 +12,8 @@ const ploy: Scenario = function* (stage) {
   }
 };
 
-test.each(sample([1, 2, 3, 4], 1))('replicas check their packs amid losses and crashes, seed %i', (seed) => {
+// A seed that loses only the indexes of packs does not fit, because a replica rebuilds those without fetching.
+test.each(sample([1, 2, 3, 6], 1))('replicas check their packs amid losses and crashes, seed %i', (seed) => {
   const options = { nodes: 3, seconds: 4, faults: ['lose-pack', 'crash-in-packs'], ploy } as const;
   const { failure, stats } = runSeed(seed, options, platformHasher);
   expect(failure).toBeNull();
