@@ -26,8 +26,10 @@ test.skipIf(whyNoPreload() !== null).each([
     for (const from of [0, 100])
       await table.insertMany(Array.from({ length: 100 }, (_, i) => ({ id: 2 * (from + i), text: 'x'.repeat(8_000) })));
     const metric = (replica: number, name: string) => cluster.metric(replica, `kimberlite_${name}`);
+    const op = await metric(await cluster.primary(), 'replica_op');
     await db.exec({ type: 'Checkpoint' });
     for (const replica of [0, 1, 2]) {
+      await until('the checkpoint is written', async () => (await metric(replica, 'replica_checkpoint_op')) > op);
       const inMemory = async () =>
         (await metric(replica, 'cache_changed_bytes')) + (await metric(replica, 'cache_bytes'));
       await until('the data is on disk', async () => (await inMemory()) < 200_000);
