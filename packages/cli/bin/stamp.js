@@ -47,7 +47,10 @@ function digest(root, files) {
   return hash.digest('hex');
 }
 
-/** `install`: the manifests and the lockfile. `build`: those, the sources and the compiler's settings. */
+/**
+ * `install`: the manifests and the lockfile. `build`: those, the sources and the compiler's settings. Every supported
+ * version of Node builds the same files, so a change of version does not rebuild under a running cluster.
+ */
 export function currentStamp(root) {
   const files = workspaceFiles(root);
   const manifests = files.filter((file) => /(^|\/)package\.json$|(^|\/)pnpm-.*\.yaml$/.test(file));
@@ -55,7 +58,7 @@ export function currentStamp(root) {
     /(^|\/)tsconfig[^/]*\.json$|\.(ts|tsx|mts|cts|js|mjs|json|html|css)$/.test(file),
   );
   const install = digest(root, manifests);
-  return { install, build: `${install}-${digest(root, sources)}-${process.versions.node.split('.')[0]}` };
+  return { install, build: `${install}-${digest(root, sources)}` };
 }
 
 export function readStamp(root) {

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { countTests, totalLine } from '../../../test/src/checks/totals.ts';
 // Plain JavaScript without declarations: it runs before anything is installed.
 // @ts-expect-error see above
@@ -55,6 +55,13 @@ describe('the stamp', () => {
   ])('after a change of %s', (path, text, wanted) => {
     put(path, text);
     expect(pending()).toEqual(wanted);
+  });
+
+  it('requires no work under another version of Node', () => {
+    const { versions } = process;
+    onTestFinished(() => void Object.defineProperty(process, 'versions', { value: versions }));
+    Object.defineProperty(process, 'versions', { value: { ...versions, node: '99.0.0' } });
+    expect(pending()).toEqual({ install: false, build: false });
   });
 
   it('is ignored when the installed or built files are missing', () => {
