@@ -186,13 +186,14 @@ test('writes through a backup take effect once while the primary is restarted', 
 test('a node that requires neither tokens nor TLS does not weaken what it forwards', async () => {
   const mixed = await SecureCluster.format(3);
   onTestFinished(() => mixed.close());
-  const lenient = { tlsMode: 'allow' };
-  await Promise.all([
-    mixed.restart(0, lenient),
-    mixed.restart(1, lenient),
-    mixed.restart(2, { authMode: 'allow', ...lenient }),
-  ]);
+  // As the primary, replica 2 would serve a caller without a token. Its restart makes it a backup, and the long timeout
+  // keeps a busy machine from electing it later.
+  const lenient = { tlsMode: 'allow', failureTimeoutMs: '10000' };
+  await Promise.all(mixed.replicas.map((replica) => mixed.restart(replica, lenient)));
   await mixed.settled();
+  await mixed.restart(2, { authMode: 'allow', ...lenient });
+  await mixed.settled();
+  expect(JSON.parse((await mixed.http('GET', '/status', await mixed.token())).body).primary).not.toBe(2);
   const dials = vi.spyOn(NodeTls.prototype, 'dialOptions');
   onTestFinished(() => dials.mockRestore());
   expect((await post(2, 'exec', schema, await mixed.token(), {}, mixed)).status).toBe(200);
