@@ -1,29 +1,34 @@
+import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { requireDirectory, withDirectory } from '../src/directory/directory.ts';
+import { withDirectory } from '../src/directory/directory.ts';
 
-/** Root can read everything, so root runs `work` as the user `nobody`. */
-function withoutRoot(work: () => void): void {
-  const user = process.geteuid?.();
-  if (user === 0) process.seteuid?.(65534);
-  try {
-    work();
-  } finally {
-    if (user === 0) process.seteuid?.(0);
-  }
+/**
+ * What `requireDirectory` throws in a process that may not override permissions, as root otherwise may. Some builds of
+ * Node 20 refuse `seteuid`.
+ */
+function problemWith(path: string): string {
+  const built = new URL('../dist/directory/directory.js', import.meta.url).href;
+  const script = `import(process.argv[1])
+    .then((built) => void built.requireDirectory(process.argv[2]))
+    .catch((error) => console.log(error.message))`;
+  const limits = process.geteuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override,-dac_read_search'] : [];
+  const [command, ...args] = [...limits, process.execPath, '-e', script, built, path];
+  return execFileSync(command, args, { encoding: 'utf8', timeout: 60_000 });
 }
 
 it.skipIf(process.platform === 'win32')('an unreadable file is reported as a permission problem, not as damage', () => {
   const path = mkdtempSync(join(tmpdir(), 'kimberlite-unreadable-'));
   try {
-    chmodSync(path, 0o755);
     writeFileSync(join(path, 'superblock'), 'x', { mode: 0o644 });
-    mkdirSync(join(path, 'lost+found'), { mode: 0o700 });
-    withoutRoot(() => expect(() => requireDirectory(path)).not.toThrow());
+    mkdirSync(join(path, 'lost+found'), { mode: 0 });
+    const problem = problemWith(path);
+    chmodSync(join(path, 'lost+found'), 0o700);
+    expect(problem).toBe('');
     chmodSync(join(path, 'superblock'), 0o200);
-    withoutRoot(() => expect(() => requireDirectory(path)).toThrow(/cannot be read: EACCES.*\nRun this as the user/));
+    expect(problemWith(path)).toMatch(/cannot be read: EACCES.*\nRun this as the user/);
   } finally {
     rmSync(path, { recursive: true, force: true });
   }
