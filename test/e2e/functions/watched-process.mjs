@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
+import { Worker } from 'node:worker_threads';
 import { activity, entryStates, words } from '../../../packages/app-runtime/dist/containment/activity.js';
 import { enter, Owner } from '../../../packages/app-runtime/dist/containment/application-code.js';
 import { handlerSandbox } from '../../../packages/app-runtime/dist/containment/application-sandbox.js';
@@ -52,6 +53,18 @@ function recurse() {
 }
 
 const scenarios = {
+  async otherThreads() {
+    const worker = new Worker('for (;;);', { eval: true });
+    const before = process.cpuUsage();
+    const cell = new Int32Array(new SharedArrayBuffer(4));
+    const waitForWorker = () => {
+      while (process.cpuUsage(before).user < 400_000) Atomics.wait(cell, 0, 0, 50);
+    };
+    assert.equal(run(waitForWorker, ampleMs), 'done');
+    assert.ok(sandbox.cpuMs() < 200, `the handler was charged ${sandbox.cpuMs()} ms`);
+    await worker.terminate();
+  },
+
   results() {
     assert.equal(
       run(() => assert.ok(word('entry') > 0), ampleMs),

@@ -3,6 +3,7 @@ import { type Enter, type Sandbox, vmEntry, vmSandbox, withRepairs } from '@kimb
 import { currentTask, runWatched } from './application-code.ts';
 import { withoutExits } from './exit-traps.ts';
 import { withGates } from './safe-points.ts';
+import { threadCpuMs } from './thread-time.ts';
 import { watchdog } from './watchdog.ts';
 import { enterWatched } from './watched-entry.ts';
 
@@ -32,7 +33,7 @@ function safeEntry(): Enter {
 
 /** The sandbox for an application's code. Work inside it may call `enter` to name the function that it runs. */
 export function applicationSandbox(enter: Enter = safeEntry()): Sandbox {
-  const sandbox = vmSandbox(enter);
+  const sandbox = vmSandbox(enter, threadCpuMs);
   return {
     ...sandbox,
     run: (work, timeoutMs) =>

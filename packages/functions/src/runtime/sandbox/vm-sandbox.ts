@@ -12,6 +12,11 @@ const computingShareMin = 0.5;
  */
 const cpuUsage: typeof process.cpuUsage = (Reflect.get(process, 'threadCpuUsage') ?? process.cpuUsage).bind(process);
 
+function usedCpuMs(): number {
+  const { user, system } = cpuUsage();
+  return (user + system) / 1000;
+}
+
 /** A way to run work under a timeout. */
 export type Enter = (work: () => void, timeoutMs: number) => 'done' | 'terminated';
 
@@ -34,19 +39,19 @@ export function vmEntry(): Enter {
   return (work, timeoutMs) => withRepairs(() => enter(work, timeoutMs));
 }
 
-/** Creates a sandbox that enforces only a timeout: the work runs in this process's own context, with all its rights. */
-export function vmSandbox(enter: Enter = vmEntry()): Sandbox {
-  let before = cpuUsage();
-  const cpuMs = (): number => {
-    const { user, system } = cpuUsage(before);
-    return (user + system) / 1000;
-  };
+/**
+ * Creates a sandbox that enforces only a timeout: the work runs in this process's own context, with all its rights.
+ * `readCpuMs` is the clock by which the work is charged.
+ */
+export function vmSandbox(enter: Enter = vmEntry(), readCpuMs: () => number = usedCpuMs): Sandbox {
+  let beforeMs = readCpuMs();
+  const cpuMs = (): number => readCpuMs() - beforeMs;
   return {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
     cpuMs,
     run: (work, timeoutMs) => {
-      before = cpuUsage();
+      beforeMs = readCpuMs();
       if (enter(work, timeoutMs) === 'done') return 'done';
       return cpuMs() < computingShareMin * timeoutMs ? 'stalled' : 'timed-out';
     },
