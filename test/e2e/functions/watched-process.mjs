@@ -61,6 +61,8 @@ const scenarios = {
       while (process.cpuUsage(before).user < 400_000) Atomics.wait(cell, 0, 0, 50);
     };
     assert.equal(run(waitForWorker, ampleMs), 'done');
+    // From here on, the process cannot open a file.
+    execFileSync('prlimit', [`--pid=${process.pid}`, '--nofile=3:']);
     assert.ok(sandbox.cpuMs() < 200, `the handler was charged ${sandbox.cpuMs()} ms`);
     await worker.terminate();
   },
