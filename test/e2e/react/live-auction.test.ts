@@ -219,7 +219,8 @@ test('three users bid, chat and point through a killed primary and a removal', a
     ['', 'You were outbid: A Ming teapot is at $25.'],
     ['', 'You were outbid: A Ming teapot is at $40.'],
   ]);
-  await cy.getByText('Live auction').click();
+  // After a view change, the killed node may be the one that served Cy's page.
+  await cy.goto(urlOf((primary + 1) % 3));
   await submit(cy, 'Join');
   await shows(cy, '[role=alert]', 'The seller has removed you from this room.');
   const got = (text: string) => users.map(({ wire }) => wire.received.some((frame) => frame.includes(text)));
