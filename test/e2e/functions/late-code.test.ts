@@ -126,6 +126,14 @@ test('a terminated callback is reported with its line', async () => {
   expect((await firstFault('located'))?.stack).toMatch(/\/app\/code\.js:[34]:/);
 });
 
+test('errors keep their stacks after a callback was terminated while Node had turned them off', async () => {
+  await run('traced', 'setTimeout(() => (Error.stackTraceLimit = 25))');
+  await holds('Error.stackTraceLimit === 25');
+  await run('traced', 'setTimeout(() => { Error.stackTraceLimit = 0; for (;;); })');
+  await firstFault('traced');
+  expect(await run(null, 'return Error.stackTraceLimit')).toEqual({ value: 25 });
+});
+
 test.each([
   ['an interval', 'setInterval(() => { shared.runs++; for (;;); }, 1)'],
   ['an async interval', 'setInterval(async () => { shared.runs++; await 0; for (;;); }, 1)'],

@@ -80,6 +80,9 @@ export class LateCallbacks {
   private running: Task | undefined;
   private startedMs = 0;
   private isTurnOpen = false;
+  /** `Error.stackTraceLimit` as the application's latest callback found it. */
+  private stackTraceLimit = Error.stackTraceLimit;
+  private wasTerminated = false;
 
   constructor(budget: LateBudget, watchdog: Watchdog, endlessMs: number) {
     this.endlessMs = endlessMs;
@@ -90,8 +93,10 @@ export class LateCallbacks {
   /** Call it before each callback of this thread. The application's callback is charged until the next one starts. */
   readonly before = (): void => {
     if (isInsideCall()) return;
+    if (this.wasTerminated) this.finishTermination();
     const task = currentTask();
-    if (task === undefined && this.running === undefined) return;
+    if (task !== undefined) this.stackTraceLimit = Error.stackTraceLimit;
+    else if (this.running === undefined) return;
     const nowMs = performance.now();
     if (this.running?.owner.failLoad === null) this.budget.charge(nowMs - this.startedMs);
     this.running = task;
@@ -163,6 +168,16 @@ export class LateCallbacks {
     // As after an uncaught error, this emits `uncaughtException` and resets Node's stack of async ids. Node aborts
     // without that.
     Reflect.get(process, '_fatalException').call(process, error);
+    this.wasTerminated = true;
+  }
+
+  /** Runs before the next callback, because a terminated one goes on as far as its next function entry or loop. */
+  private finishTermination(): void {
+    this.wasTerminated = false;
+    // If the callback has just reached a gate, the next overdue one would count as waiting there, wherever it is.
+    openGates();
+    // Node sets the limit to 0 while it creates some errors. Left like that, no later error would have a stack.
+    Reflect.set(Error, 'stackTraceLimit', this.stackTraceLimit);
   }
 }
 
