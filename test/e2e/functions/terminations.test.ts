@@ -26,6 +26,8 @@ const repaired = ['snapshot', 'resource', 'storage', 'event', 'buffer', 'crypto'
 test.each([
   ['a handler in a node', 'node', []],
   ['a late callback', 'late', []],
+  ['a late callback that enters async contexts', 'late', ['resource']],
+  ['a late callback that compresses', 'late', ['zlib']],
   ['a handler in a test', 'embedded', []],
   ['a handler without the watchdog', 'vm', repaired],
 ])(

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { syncBuiltinESMExports } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import { Duplex, Writable } from 'node:stream';
@@ -37,6 +38,8 @@ const sharedFile = new RegExp(
 );
 /** Node's functions that call async hooks. Node counts the running hooks, and enables no other while one runs. */
 const hookCaller = /^(emitInitNative|emitHook)$/;
+/** The constructors of `node:zlib`. Node aborts when it collects a stream that one of them has left halfway. */
+const isZlibConstructor = ({ file, name }: Frame): boolean => file === 'node:zlib' && /^[A-Z]/.test(name);
 /** Node's functions that run a module's code. A module that they have left halfway never loads again. */
 const loader = /^(compileForInternalLoader|(Module\.)?load)$/;
 const loaderFile = /^node:internal\/(bootstrap\/realm|modules\/cjs\/loader)/;
@@ -77,7 +80,7 @@ function hazardOf(frames: readonly Frame[]): Hazard | null {
   const ofNode = frames.filter(isOfNode);
   if (ofNode.some(({ file, name }) => loaderFile.test(file) && loader.test(name))) return 'loading';
   if (ofNode.some(({ name }) => hookCaller.test(name))) return 'shared';
-  if (runningCall(frames).some(({ file }) => sharedFile.test(file))) return 'shared';
+  if (runningCall(frames).some((frame) => sharedFile.test(frame.file) || isZlibConstructor(frame))) return 'shared';
   return ofNode.length > 0 ? 'node' : null;
 }
 
@@ -139,6 +142,7 @@ function passGate(target: Callee, self: unknown, args: unknown[]): unknown {
 
 const timerFunctions = ['Timeout', 'Interval', 'Immediate'].flatMap((kind) => [`set${kind}`, `clear${kind}`]);
 const writeMethods = ['write', 'end', 'uncork'];
+const zlibFunction = /^(deflate|inflate|gzip|gunzip|unzip|brotli|zstd)/;
 
 const sampleTimer = timers.setTimeout(() => {});
 timers.clearTimeout(sampleTimer);
@@ -149,6 +153,7 @@ const gated: readonly (readonly [object, readonly string[]])[] = [
   [timers, timerFunctions],
   [Object.getPrototypeOf(sampleTimer), ['refresh', 'close']],
   [process, ['nextTick']],
+  [AsyncResource.prototype, ['runInAsyncScope']],
   [Writable.prototype, writeMethods],
   [Duplex.prototype, writeMethods],
 ];
@@ -176,10 +181,16 @@ function addGates(owners: typeof gated, isLasting: boolean): void {
   if (isLasting) syncBuiltinESMExports();
 }
 
-/** Adds the gates for good. Call it before the application can keep an original function. */
+/**
+ * Adds the gates for good. Call it before the application can keep an original function.
+ *
+ * A node also gates the functions of `node:zlib`. V8 can inline one as far as the native constructor. A termination
+ * then takes effect in the node's async hook, after the stream was created and before it was set up.
+ */
 export function installGates(): void {
   isInstalled = true;
-  addGates(gated, true);
+  const zlib = process.getBuiltinModule('node:zlib');
+  addGates([...gated, [zlib, Object.keys(zlib).filter((name) => zlibFunction.test(name))]], true);
 }
 
 /**
