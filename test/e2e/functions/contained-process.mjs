@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { enter, Owner } from '../../../packages/app-runtime/dist/containment/application-code.js';
 import { handlerSandbox } from '../../../packages/app-runtime/dist/containment/application-sandbox.js';
 import { containApplication } from '../../../packages/app-runtime/dist/containment/contain-application.js';
+import { noteApplicationFile } from '../../../packages/app-runtime/dist/containment/places.js';
 
 const end = (error) => {
   console.error(`fatal: ${error?.message}`);
@@ -16,6 +17,7 @@ containApplication({
 });
 process.on('SIGTERM', () => process.exit(0)).on('disconnect', () => process.exit(0));
 
+noteApplicationFile('/app/known.js');
 const sandbox = handlerSandbox();
 const owners = new Map();
 const shared = {};

@@ -262,6 +262,15 @@ describe('in a process that ends', () => {
     expect(await contained.closed).toEqual({ code: 70, errors: 'fatal: boom\n' });
   });
 
+  test.each([
+    ['require("node:zlib").gunzipSync("text")', 'incorrect header check'],
+    ['setTimeout(null)', '"callback" argument'],
+  ])("the error of %s in a callback without an owner is the application's if its file is", async (call, message) => {
+    const contained = startForTest();
+    await contained.run(null, `setTimeout(eval(${JSON.stringify(`() => ${call} //# sourceURL=/app/known.js`)}))`);
+    expect((await contained.firstFault(undefined))?.message).toContain(message);
+  });
+
   test("the application's listeners run, but neither cause nor prevent the stop", async () => {
     const contained = startForTest();
     await contained.run(

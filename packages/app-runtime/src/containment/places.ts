@@ -10,9 +10,13 @@ export function placeOf(frame: string): string | null {
   return /^\s*at (?:(?!\/|[A-Z]:\\|file:).*? \(|async )?(.+:\d+):\d+\)?$/.exec(frame)?.[1] ?? null;
 }
 
+/** The frame of a gate (see safe-points.ts), which stands between a function of Node.js and its real caller. */
+const gateFrame = /^\s*at (Object\.)?passGate\b/;
+
 /** The `file:line` of each stack frame outside Node.js itself, innermost first. */
 export const placesOf = (stack: unknown): readonly string[] =>
   (typeof stack === 'string' ? stack.split('\n') : [])
+    .filter((frame) => !gateFrame.test(frame))
     .flatMap((frame) => placeOf(frame) ?? [])
     .filter((place) => !/^(node:|<anonymous>)/.test(place));
 

@@ -39,7 +39,7 @@ const sharedFile = new RegExp(
 /** Node's functions that call async hooks. Node counts the running hooks, and enables no other while one runs. */
 const hookCaller = /^(emitInitNative|emitHook)$/;
 /** The constructors of `node:zlib`. Node aborts when it collects a stream that one of them has left halfway. */
-const isZlibConstructor = ({ file, name }: Frame): boolean => file === 'node:zlib' && /^[A-Z]/.test(name);
+const isZlibConstructor = ({ file, name }: Frame): boolean => file === 'node:zlib' && /^[A-Z]\w*$/.test(name);
 /** Node's functions that run a module's code. A module that they have left halfway never loads again. */
 const loader = /^(compileForInternalLoader|(Module\.)?load)$/;
 const loaderFile = /^node:internal\/(bootstrap\/realm|modules\/cjs\/loader)/;
