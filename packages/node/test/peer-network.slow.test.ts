@@ -243,7 +243,8 @@ describe('a reloaded `replicas`', () => {
     const proxy = await startProxy({ to: (nth) => ((proxied = nth + 1), zero.at.port) });
     closing.push(proxy.close);
     two.network.configure([proxy.address, nowhere, nowhere]);
-    await eventually('a check and a connection went through the proxy', () => proxied === 2 && connected(two, 0));
+    // If the new connection takes more than 60 ms, the probe for an ended process passes through the proxy too.
+    await eventually('a check and a connection went through the proxy', () => proxied >= 2 && connected(two, 0));
   });
 });
 
