@@ -19,7 +19,8 @@ const processSlack = {
   archiverHeapMiB: 0,
   archiverExternalMiB: 4,
   archiverRssMiB: 0,
-  archiverDescriptors: 2,
+  // An archiver that holds the lease has about ten more than a standby, and the lease moves between the hosts.
+  archiverDescriptors: 10,
 };
 /**
  * These are judged on every host. The log and the packs grow and shrink by whole files, so their slack is half of one.
