@@ -63,6 +63,14 @@ describe('a change', () => {
     expect(hasLoadedCertificate(2)).toBe(true);
   });
 
+  it('starts a node that keeps failing with its new certificate, even if it was active for a moment', async () => {
+    const { up, world, hasLoadedCertificate } = await created();
+    Object.assign(world.hosts['db-2'], { process: null, failsAtMs: world.nowMs + 1000 });
+    expect(await up(renew)).toBe('changed');
+    expect(world.actions).toEqual(['reload db-1', 'reload db-0', 'restart db-2']);
+    expect([0, 1, 2].map(hasLoadedCertificate)).toEqual([true, true, true]);
+  });
+
   it('restarts four of five nodes while the fifth is down', async () => {
     const { up, world, edit, inForce } = await created([...three, 'db-3', 'db-4']);
     world.hosts['db-4'].isOn = false;

@@ -16,6 +16,8 @@ export interface FakeHost {
   isEnabled: boolean;
   /** The node's process: the files with which it started, and those that it last read. */
   process: { started: Files; loaded: Files; answersAtMs: number; caughtUpAtMs: number } | null;
+  /** Until this time the service counts as active, though its process is about to fail at its start. */
+  failsAtMs?: number;
 }
 
 export const emptyHost = (): FakeHost => ({
@@ -163,7 +165,7 @@ export class FakeHosts {
       }),
       fileStates: (paths) => new Map(paths.filter((path) => host.files[path]).map((path) => [path, stateOf(path)])),
       serviceFacts: () => ({
-        isActive: host.process !== null,
+        isActive: host.process !== null || this.nowMs < host.failsAtMs,
         isEnabled: host.isEnabled,
         pending: host.change?.effect ?? null,
       }),
@@ -183,6 +185,7 @@ export class FakeHosts {
         if (action === 'enable') return void (host.isEnabled = true);
         this.actions.push(`${action} ${name}`);
         if (action === 'restart' || (action === 'start' && host.process === null)) this.start(name);
+        if (action === 'reload' && host.process === null) throw fail('ServiceFailed', 'not active, cannot reload');
         if (action === 'reload' && host.process.answersAtMs > this.nowMs) this.breaches.push(`SIGHUP ended ${name}`);
         if (action === 'reload') host.process.loaded = { ...host.files };
         this.onAction();

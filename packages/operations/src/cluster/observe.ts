@@ -1,3 +1,4 @@
+import { pollUntil } from '@kimberlite/tooling';
 import { type ClusterLock, isUnreachable, isWritten, layout } from '../hosts/index.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 import { addressOf } from './addresses.ts';
@@ -8,6 +9,7 @@ import { renewCertificate } from './node-certificates.ts';
 import { generateEntries, keepOutOfGit, readEntries } from './node-entries.ts';
 import { configOf, configProblems, dataDirOf, nodeFiles } from './node-files.ts';
 import type { Ports } from './ports.ts';
+import { rowOf } from './quorum.ts';
 import { readRecord } from './record.ts';
 import { refuseMismatch } from './refusals.ts';
 import type { SpecFile } from './spec-file.ts';
@@ -20,6 +22,12 @@ export interface Observer extends Pick<model.Cluster, 'directory' | 'requests' |
   readonly lock: ClusterLock;
   readonly features: readonly model.Feature[];
 }
+
+/**
+ * How long to watch the service of a node that does not answer. If the node fails at each start, systemd calls it active
+ * during every attempt. Such a node cannot be reloaded, and must be started with its new files instead.
+ */
+const silentWatch = { timeoutMs: 5000, everyMs: 250 };
 
 async function observeHost(
   { ports, lock }: Observer,
@@ -91,7 +99,13 @@ async function observeMember(
     content === null ? states.has(file.path) : !isWritten({ ...file, content, owner: 'root' }, states.get(file.path));
   const stateOf = async (service: model.DesiredService): Promise<model.ServiceState> => {
     const files = [...byPath.values()].filter(({ unit }) => unit === service.unit);
-    return { ...service, ...(await control.serviceFacts(service.unit)), files, changed: files.filter(differs) };
+    const isSilent = service.unit === layout.node.unit && rowOf(cluster.status, member.replica) === undefined;
+    const facts = await pollUntil(
+      () => control.serviceFacts(service.unit),
+      ({ isActive }) => !(isActive && isSilent),
+      { ...silentWatch, clock: ports },
+    );
+    return { ...service, ...facts, files, changed: files.filter(differs) };
   };
   const [node, ...services] = await Promise.all([
     stateOf({ unit: layout.node.unit, isRunning: true }),
