@@ -16,9 +16,33 @@ ignoreWorkspaceCycles: true
 engineStrict: true
 autoInstallPeers: false
 allowBuilds:
-  bufferutil: false
   esbuild: false
   msgpackr-extract: false
-# better-auth accepts kysely 0.29 too, which needs Node 22.
-overrides:
-  kysely: ^0.28.17
+# pnpm waits a day before it installs a release. It lists here those that were pinned sooner; older entries can go.
+minimumReleaseAgeExclude:
+  - '@aws-sdk/core@3.982.7'
+  - '@aws-sdk/credential-provider-env@3.972.97'
+  - '@aws-sdk/credential-provider-http@3.973.7'
+  - '@aws-sdk/credential-provider-ini@3.974.8'
+  - '@aws-sdk/credential-provider-login@3.973.7'
+  - '@aws-sdk/credential-provider-process@3.972.97'
+  - '@aws-sdk/credential-provider-sso@3.974.7'
+  - '@aws-sdk/credential-provider-web-identity@3.973.7'
+  - '@aws-sdk/nested-clients@3.998.15'
+  - '@aws-sdk/signature-v4-multi-region@3.996.58'
+  - '@aws-sdk/token-providers@3.1204.0'
+  - '@aws-sdk/types@3.975.5'
+  - '@aws-sdk/xml-builder@3.972.49'
+  - '@better-auth/core@1.7.33'
+  - '@better-auth/drizzle-adapter@1.7.33'
+  - '@better-auth/kysely-adapter@1.7.33'
+  - '@better-auth/memory-adapter@1.7.33'
+  - '@better-auth/mongo-adapter@1.7.33'
+  - '@better-auth/prisma-adapter@1.7.33'
+  - '@better-auth/telemetry@1.7.33'
+  - better-auth@1.7.33
+  - better-call@1.4.10
+  - zod@4.7.4
+permissions:
+  arktype:
+    skills: false

@@ -11,11 +11,11 @@ import { type Sharing, sharedPool } from './test/support/runner/shared-pool.ts';
 
 const root = dirname(fileURLToPath(import.meta.url));
 
-// Node 20 parses these certificates and all of its own at every start. Only the build of an earlier release needs them.
+// Node would parse these certificates at every start. Only the build of an earlier release needs them.
 process.env['INSTALL_CA_CERTS'] ||= process.env['NODE_EXTRA_CA_CERTS'] ?? '';
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
-// The tests start thousands of processes. From Node 22 on, these share their compiled code.
+// The tests start thousands of processes, which share their compiled code.
 process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compiled');
 
 // A test's file name says how it runs; test/README.md has the table.
@@ -62,10 +62,10 @@ const sharedByClusters = shared({ runningMin: running.clusters.min, filesMax: 6 
 
 /**
  * By default, a test's process spends a fifth of its CPU time on full collections: its heap starts small, and simulated
- * disks are arrays outside it. Only Node 24's V8 was measured. Tests of real nodes keep the defaults, because a node
+ * disks are arrays outside it. A later V8 may lack these flags. Tests of real nodes keep the defaults, because a node
  * starts collections by allocating such an array.
  */
-const fewerCollections = process.versions.v8.startsWith('13.6.')
+const fewerCollections = process.versions.v8.startsWith('14.')
   ? [
       '--external-memory-accounted-in-global-limit',
       '--initial-old-space-size=256',
@@ -93,6 +93,8 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
     plugins: [workspace(!fromSource && process.env['TEST_FROM_BUILD'] === '1'), addReporters],
     test: {
       name,
+      // The cache would keep imports that were resolved to the source for a run on the build, and the reverse.
+      fsModuleCache: false,
       pool: overlappingPool,
       setupFiles,
       testTimeout: 120_000,

@@ -23,7 +23,6 @@ jobs:
           - part: 'long-*'
           - part: 'hosts-*'
           - part: 'drills-*'
-          - part: 'node-20-*'
           - part: all-cases
           - part: install
           # Without --seed, the simulator starts at a random one.
@@ -36,7 +35,7 @@ jobs:
             node: current
             run: npm test && npm test -- test/e2e/functions/{containment,late-code,lazy-bodies,out-of-memory,watched-entry}
     container:
-      image: node:${{ matrix.node || '24' }}-bookworm
+      image: node:${{ matrix.node || '26' }}-bookworm
       # The test hosts need namespaces, mounts and cgroups.
       options: --init --privileged --shm-size=4g
     steps:

@@ -25,9 +25,8 @@ jobs:
           - part: tools
           - part: first-day
           - part: no-fast-paths
-          - part: oldest-node
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # Without an init process, a killed node would remain as a zombie. The tests of faults mount file systems, and
       # Chromium needs the shared memory.
       options: --init --privileged --shm-size=4g

@@ -1,6 +1,6 @@
 # syntax=docker/dockerfile:1
 # Build from the root of the repository: docker build -f deploy/docker/Dockerfile -t kimberlite .
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /app
 # Copy only the sources, so that keys, .env files and data elsewhere in the checkout stay out of the image.
 COPY .npmrc LICENSE package.json pnpm-*.yaml tsconfig*.json ./
@@ -9,7 +9,7 @@ COPY sim sim
 COPY test test
 RUN node packages/cli/bin/bootstrap.js build && rm .npmrc
 
-FROM node:24-slim
+FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=build /app /app

@@ -11,7 +11,7 @@
 //   transfers     Two increments in a transaction, as commands
 //
 // --loads    Default: all.
-// --systems  `this` build, built checkouts from release 0.5.0 on, `sqlite` (in memory; needs Node 24) and `maps` (objects in Maps,
+// --systems  `this` build, built checkouts from release 0.5.0 on, `sqlite` (in memory) and `maps` (objects in Maps,
 //            without history, hashes or rollback). Name a checkout twice to see the noise.
 // --runs     How often to start new processes. Each process compiles the code a little differently.
 // --turns    Measured turns in a run, after those of --warm-up. A turn takes some tens of milliseconds.

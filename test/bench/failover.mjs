@@ -9,7 +9,7 @@
 // that is the smallest gap. A gap is the longest time between two acknowledgements around the fault. etcd always has
 // three members. --flap-seconds 0 leaves out the flapping links, and --rounds 0 the gaps.
 //
-// --hosts runs each cluster on test hosts of its own (test/hosts/README.md; needs root and Node 24), with TLS. Instead of flapping
+// --hosts runs each cluster on test hosts of its own (test/hosts/README.md; needs root), with TLS. Instead of flapping
 // links, it pulls a host's cable, so that the host refuses nothing, and also measures how long subscriptions on it stand still.
 // The hosts share this machine's cores and keep their files in memory, so a sync costs nothing, for etcd too.
 import { spawnSync } from 'node:child_process';

@@ -3,7 +3,7 @@
 //   npm run bench -- slow-links [--release /path/to/a/built/checkout] [--without-etcd] [--nodes 3] [--megabits 10]
 //     [--megabytes 8] [--loads REGEX] [--json]
 //
-// Each cluster runs in turn on test hosts (test/hosts/README.md; needs root and Node 24), with TLS and default settings. A host sends
+// Each cluster runs in turn on test hosts (test/hosts/README.md; needs root), with TLS and default settings. A host sends
 // at most --megabits per second in all, so a primary's backups share that. Each load moves --megabytes, while another client
 // makes a small write every 100 ms. For etcd, which always has three members, a failover is a new term.
 import { spawnSync } from 'node:child_process';

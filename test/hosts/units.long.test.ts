@@ -2,22 +2,12 @@ import { existsSync } from 'node:fs';
 import { connect } from '@kimberlite/client';
 import { expect, test } from 'vitest';
 import { cleanUp } from '../support/cleanup.ts';
-import { findProgram } from '../support/programs.ts';
 import { accessOf, caughtUp, failureTimeoutMs } from './access.ts';
 import { deployApp } from './app.ts';
 import { setUpByTheManual, startArchiverByTheManual } from './by-the-manual.ts';
 import type { TestHost } from './lab/host.ts';
 import { labForTest } from './lab/lab.ts';
-import { attempt } from './lab/program.ts';
 import { CheckedLoad } from './load.ts';
-
-/** Looks where `.ci/run` does. */
-async function findNode(major: number) {
-  const names = [`${process.env['LAB_TOOLS']}-node-${major}/bin/node`];
-  for (const path of [process.execPath, '/usr/bin/node'].filter(existsSync))
-    if ((await attempt([path, '--version'])).out.startsWith(`v${major}.`)) names.push(path);
-  return findProgram({ names, variable: `LAB_NODE_${major}`, install: '.ci/run' });
-}
 
 const property = async (host: TestHost, unit: string, name: string) =>
   (await host.run(`systemctl show --value --property=${name} ${unit}`)).trim();
@@ -42,8 +32,8 @@ const signIn = `
     console.log(response.status);
   }`;
 
-test.for([20, 24])('the shipped units work in their sandbox on Node %i', async (major, context) => {
-  const lab = await labForTest(3, { node: (await findNode(major)).require(context) });
+test('the shipped units work in their sandbox', async () => {
+  const lab = await labForTest();
   const [first, second, third] = lab.hosts;
   for (const host of lab.hosts)
     await host.run('chmod 777 /srv; install -D -m 600 <(echo GREETING=hello) /etc/kimberlite/secrets.env');

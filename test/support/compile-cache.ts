@@ -1,5 +1,5 @@
 import module from 'node:module';
 import { afterAll } from 'vitest';
 
-// Node writes its compile cache at a clean exit, but Vitest kills its workers. Node 20 has no such cache.
-afterAll(() => module.flushCompileCache?.());
+// Node writes its compile cache at a clean exit, but Vitest kills its workers.
+afterAll(() => module.flushCompileCache());

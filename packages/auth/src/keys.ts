@@ -7,7 +7,7 @@ import { quote } from './quote.ts';
 const fingerprints = new WeakMap<KeyObject, string>();
 
 /**
- * The SHA-256 of a public key, in hex. Compare keys by it: `KeyObject.equals` on different key types makes Node 20 fail
+ * The SHA-256 of a public key, in hex. Compare keys by it: `KeyObject.equals` on different key types can make Node fail
  * its next, unrelated OpenSSL call.
  */
 export function fingerprintOf(key: KeyObject): string {

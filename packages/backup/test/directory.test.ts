@@ -7,7 +7,7 @@ import { withDirectory } from '../src/directory/directory.ts';
 
 /**
  * What `requireDirectory` throws in a process that may not override permissions, as root otherwise may. Some builds of
- * Node 20 refuse `seteuid`.
+ * Node refuse `seteuid`.
  */
 function problemWith(path: string): string {
   const built = new URL('../dist/directory/directory.js', import.meta.url).href;

@@ -4,7 +4,7 @@ export interface ResolvedAddress {
   readonly family: number;
 }
 
-export type LookupError = Error & { readonly code?: string | undefined };
+export type LookupError = Error & { readonly code?: string };
 export type Resolved = (error: LookupError | null, addresses: ResolvedAddress[]) => void;
 
 export interface ResolverPorts {

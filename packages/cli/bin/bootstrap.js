@@ -5,11 +5,10 @@ import { currentStamp, pendingWork, readStamp, writeStamp } from './stamp.js';
 import { BootstrapError, npmEnvironment, pnpmVersion, root, run } from './tools.js';
 
 function requireNode() {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-  if (major > 20 || (major === 20 && minor >= 19)) return;
+  if (Number.parseInt(process.versions.node, 10) >= 26) return;
   throw new BootstrapError(
-    `Kimberlite needs Node 20.19 or later; this is ${process.versions.node} (${process.execPath}).`,
-    'Install Node 24 from https://nodejs.org and run the same command again.',
+    `Kimberlite needs Node 26 or later; this is ${process.versions.node} (${process.execPath}).`,
+    'Install Node 26 from https://nodejs.org and run the same command again.',
   );
 }
 

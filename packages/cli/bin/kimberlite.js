@@ -3,6 +3,14 @@
 // unlinked `npx kimberlite` would ask the registry for a stranger's package.
 import { existsSync } from 'node:fs';
 
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(
+    `Kimberlite needs Node 26 or later; this is ${process.versions.node} (${process.execPath}).\n` +
+      'Install Node 26 from https://nodejs.org and run the same command again.\n',
+  );
+  process.exit(1);
+}
+
 // In order: the bundle in a checkout, the separate modules that tests patch, and the bundle in the tarball.
 const entry = [
   '../dist/bundle/index.js',

@@ -5,8 +5,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** Kept equal to `packageManager` in package.json by a test. pnpm 11 would need Node 22. */
-export const pnpmVersion = '10.34.9';
+/** Kept equal to `packageManager` in package.json by a test. */
+export const pnpmVersion = '12.31.0';
 export const root = fileURLToPath(new URL('../../../', import.meta.url)).replace(/[\\/]$/, '');
 
 /** A failure a person can do something about: what happened, and the fix. */
@@ -34,6 +34,8 @@ export function run(command, args, { env = process.env }) {
 /** Settings of npm that mean the same to pnpm and that somebody may need to reach a registry. */
 const kept =
   /^npm_config_(registry|.*proxy|noproxy|ca|cafile|strict_ssl|cache|userconfig|globalconfig|offline|prefer_offline|fetch_.*|\/\/.*|@.*)$/i;
+/** Those that pnpm reads only as `pnpm_config_*`. npx still needs the originals. */
+const renamed = /^npm_config_(registry|.*proxy|ca|cafile|strict_ssl|offline|prefer_offline|fetch_.*)$/i;
 
 /**
  * The environment without what npm adds to it for the script it runs (prefix, lifecycle, user agent …): pnpm
@@ -43,6 +45,9 @@ export function npmEnvironment(env = process.env) {
   const clean = {};
   for (const [name, value] of Object.entries(env)) {
     if (!/^npm_/i.test(name) || kept.test(name)) clean[name] = value;
+  }
+  for (const [name, value] of Object.entries(env)) {
+    if (value !== '' && renamed.test(name)) clean[`p${name.toLowerCase()}`] ??= value;
   }
   clean.npm_config_update_notifier = 'false';
   delete clean.NODE_ENV; // `production` would leave out the compiler.

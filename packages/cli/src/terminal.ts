@@ -33,7 +33,7 @@ export function processTerminal(): Terminal {
   // Remember the first write error here, because Node's stdout keeps no record of it and is never marked as destroyed.
   process.stdout.on('error', lose);
   process.stderr.on('error', () => undefined);
-  // Terminals and pipes are sockets to Node. Avoid fstat: in Node 20, calling it on a pipe breaks module resolution.
+  // Terminals and pipes are sockets to Node. Avoid fstat: on a pipe, it has broken Node's module resolution.
   const isFile = !(process.stdout instanceof Socket);
   return escapingTerminal({
     out: isFile ? fileWriter(process.stdout.fd, lose) : (text) => void process.stdout.write(text),
@@ -52,7 +52,7 @@ function fileWriter(fd: number, lose: (error: NodeJS.ErrnoException) => void): (
   return (text) => {
     const bytes = Buffer.from(text);
     try {
-      for (let done = 0; done < bytes.length; ) done += writeSync(fd, bytes, done);
+      for (let done = 0; done < bytes.length;) done += writeSync(fd, bytes, done);
     } catch (error) {
       lose(error as NodeJS.ErrnoException);
     }

@@ -103,6 +103,7 @@ describe('the environment of the package manager', () => {
       PATH: '/bin',
       HTTPS_PROXY: 'http://p',
       npm_config_registry: 'http://r/',
+      pnpm_config_registry: 'http://r/',
       npm_config_update_notifier: 'false',
     });
   });

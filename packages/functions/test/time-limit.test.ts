@@ -73,7 +73,7 @@ describe('a query function with costly queries', () => {
   });
 
   test('repeats the time of Temporal.Now too', () => {
-    // This stands in for `Temporal`, which not every supported Node has. Its clock differs on each reading.
+    // This stands in for `Temporal`, so that the clock differs on each reading.
     const fromEpochMilliseconds = (epochMilliseconds: number) => ({ epochMilliseconds });
     const instant = () => fromEpochMilliseconds(100 + runs);
     const Now = { instant };

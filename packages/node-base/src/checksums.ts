@@ -1,35 +1,19 @@
 import * as crypto from 'node:crypto';
 import * as zlib from 'node:zlib';
-import {
-  type Crc32,
-  crc32 as plainCrc32,
-  type Checksum,
-  type DecodeText,
-  decodeUtf8,
-  type Hasher,
-} from '@kimberlite/base';
+import { type Crc32, type Checksum, type DecodeText, decodeUtf8, type Hasher } from '@kimberlite/base';
 import { longText, objectLiterals } from '@kimberlite/base/internal';
 import { compileLiteral } from './compile-literal.ts';
 
 // Native checksums and text decoding. They give the same results as the portable ones in base (a test compares them),
-// and are many times faster. Measured on Node 20 with 100 bytes: crypto.hash 0.5 µs, createHash 1.1 µs.
+// and are many times faster.
 
 const digits = 32;
 
 /** 128 bits of SHA-256 as hex. */
-export const nodeHasher: Hasher =
-  typeof crypto.hash === 'function'
-    ? (bytes) => crypto.hash('sha256', bytes, 'hex').slice(0, digits) as Checksum
-    : (bytes) => crypto.createHash('sha256').update(bytes).digest('hex').slice(0, digits) as Checksum;
+export const nodeHasher: Hasher = (bytes) => crypto.hash('sha256', bytes, 'hex').slice(0, digits) as Checksum;
 
-/**
- * CRC-32, using `zlib.crc32` where available (Node 20.15 and 22.2). Empty input bypasses zlib, which would drop the
- * seed.
- */
-export const nodeCrc32: Crc32 =
-  typeof zlib.crc32 === 'function'
-    ? (bytes, seed = 0) => (bytes.length === 0 ? seed : zlib.crc32(bytes, seed))
-    : plainCrc32;
+/** CRC-32. Empty input bypasses zlib, which would drop the seed. */
+export const nodeCrc32: Crc32 = (bytes, seed = 0) => (bytes.length === 0 ? seed : zlib.crc32(bytes, seed));
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Below this many bytes, a native call costs more than the decoding. */

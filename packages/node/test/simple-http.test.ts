@@ -20,6 +20,14 @@ function serverOf(request, isNodeAlone = false) {
   return server;
 }
 
+/** Node joins the writes of one tick into one chunk, and a client cannot see where a chunk ends. */
+const joinChunks = (sent) =>
+  sent.replaceAll(/(?<=\r\n\r\n)(?:[\da-f]+\r\n[\xc8-\xca]+\r\n)+/g, (chunks) => {
+    const parts = [...chunks.matchAll(/(\w+)\r\n(.+)\r\n/g)];
+    for (const [, size, bytes] of parts) expect(size).toBe(bytes.length.toString(16));
+    return `[${parts.map(([, , bytes]) => bytes).join('')}]`;
+  });
+
 /**
  * Sends the chunks on a connection that has had one request. Each write is read late, as by a full socket, or at once.
  */
@@ -44,7 +52,7 @@ async function converse(chunks, respond, isNodeAlone, isSlow) {
     socket.push(chunk, 'latin1');
     for (let i = 0; i < 6; i++) await iteration();
   }
-  const outcome = [[...requests], sent.replaceAll(/Date: .{25} GMT/g, 'Date'), socket.writable];
+  const outcome = [[...requests], joinChunks(sent.replaceAll(/Date: .{25} GMT/g, 'Date')), socket.writable];
   socket.destroy();
   return { outcome, simple };
 }

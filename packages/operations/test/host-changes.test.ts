@@ -78,7 +78,7 @@ describe.runIf(process.platform === 'linux')('on a host', () => {
       ...host,
       run: async (command, options) =>
         command.at(-1) === layout.node.unit
-          ? { code: 0, stdout: '/nonexistent/node\t/nonexistent/node\tv24.0.0\n', stderr: '' }
+          ? { code: 0, stdout: '/nonexistent/node\t/nonexistent/node\tv26.0.0\n', stderr: '' }
           : host.run(command, options),
     };
     const members = [{ host: withNode, facts: {} }];

@@ -131,11 +131,11 @@ describe.runIf(process.platform === 'linux')('on a host', () => {
 });
 
 test('Node.js must be recent, and within reach of the sandbox', () => {
-  const old = { path: '/usr/bin/node', realPath: '/usr/bin/node', version: 'v20.9.0' };
-  const hidden = { path: '/usr/local/bin/node', realPath: '/home/me/.nvm/node', version: 'v24.0.0' };
-  const good = { path: '/opt/node/bin/node', realPath: '/opt/node/bin/node', version: 'v20.19.0' };
+  const old = { path: '/usr/bin/node', realPath: '/usr/bin/node', version: 'v24.16.0' };
+  const hidden = { path: '/usr/local/bin/node', realPath: '/home/me/.nvm/node', version: 'v26.0.0' };
+  const good = { path: '/opt/node/bin/node', realPath: '/opt/node/bin/node', version: 'v26.0.0' };
   expect(chooseNode('db-0', [old, hidden, good])).toBe(good);
-  expect(() => chooseNode('db-0', [old, hidden])).toThrow('is v20.9.0. /home/me/.nvm/node is out of reach');
+  expect(() => chooseNode('db-0', [old, hidden])).toThrow('is v24.16.0. /home/me/.nvm/node is out of reach');
 });
 
 test.each([layout.node.unit, layout.archiver.unit])(

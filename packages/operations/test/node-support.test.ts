@@ -11,21 +11,21 @@ async function warningsOf(work: (messages: object) => unknown): Promise<string[]
 }
 
 it('knows when the support of each version ends', () => {
-  const ends = [20, 21, 22, 25, 26, 27].map((major) => new Date(supportEndsAtMs(major)).toISOString().slice(0, 10));
-  expect(ends).toEqual(['2026-04-30', '2024-06-01', '2027-04-30', '2026-06-01', '2029-04-30', '2030-04-30']);
+  const ends = [26, 27].map((major) => new Date(supportEndsAtMs(major)).toISOString().slice(0, 10));
+  expect(ends).toEqual(['2029-04-30', '2030-04-30']);
 });
 
 it('warns once of the hosts whose Node.js is no longer supported', async () => {
-  const members = ['v20.19.0', 'v24.1.0', 'v20.20.0'].map((version, index) => ({
+  const members = ['v26.1.0', 'v28.1.0', 'v26.15.0'].map((version, index) => ({
     name: `db-${index}`,
     facts: {},
     host: { run: async () => ({ code: 0, stdout: `/usr/bin/node\t/usr/bin/node\t${version}\n`, stderr: '' }) },
   }));
   const on = (date: string) =>
     warningsOf((messages) => warnOfEndedSupport({ members, newcomers: [], nowMs: Date.parse(date), messages }));
-  expect(await on('2026-04-01')).toEqual([]);
-  expect(await on('2026-05-01')).toEqual([
-    expect.stringMatching(/^warning: db-0, db-2: Node.js 20 .* since 2026-04-30\.\n {2}Unpack Node.js 24 /),
+  expect(await on('2029-04-01')).toEqual([]);
+  expect(await on('2029-05-01')).toEqual([
+    expect.stringMatching(/^warning: db-0, db-2: Node.js 26 .* since 2029-04-30\.\n {2}Unpack Node.js 27 /),
   ]);
 });
 

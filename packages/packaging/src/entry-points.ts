@@ -52,7 +52,7 @@ export function writeEntryPoint(directory: string, name: string, { code, types =
     js: `export * from '${code}';\n`,
     'd.ts': declarations,
     cjs: `${forJest === undefined ? '' : jestBranch(code, forJest)}module.exports = require('${code}');\n`,
-    'd.cts': `// @ts-ignore Node 20.19 can require an ES module, but "module": "node16" rejects it.\n${declarations}`,
+    'd.cts': `// @ts-ignore Node can require an ES module, but "module": "node16" rejects it.\n${declarations}`,
   };
   mkdirSync(directory, { recursive: true });
   for (const [extension, text] of Object.entries(files)) writeFileSync(join(directory, `${name}.${extension}`), text);

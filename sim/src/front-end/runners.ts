@@ -3,15 +3,15 @@ import { setFlagsFromString } from 'node:v8';
 import { Worker } from 'node:worker_threads';
 import { type CampaignOptions, lostRun, type Runner, type RunReport } from '../index.ts';
 
-/** Most of a run's objects are short-lived. A larger young generation makes a run a tenth cheaper on Node 20. */
+/** Most of a run's objects are short-lived. A larger young generation makes a run cheaper. */
 const resourceLimits = { maxYoungGenerationSizeMb: 192 };
 
 /**
  * Simulated disks are arrays outside the heap, and V8 runs a full collection after every 64 MB of those. Counting them
- * as heap makes a run a seventh cheaper. This was measured only on Node 24's V8; older versions lack the flag.
+ * as heap makes a run a seventh cheaper. That was measured on Node 24; a later V8 than Node 26's may lack the flag.
  */
 function countArraysAsHeap(): void {
-  if (process.versions.v8.startsWith('13.6.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
+  if (process.versions.v8.startsWith('14.')) setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
 /** The time limit of a run. It is a hundred times a normal run, so a run that reaches it is stuck. */

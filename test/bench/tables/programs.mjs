@@ -50,7 +50,6 @@ export function findPrograms() {
       ...found.filter(({ version }) => version === undefined).map(({ program }) => program),
       ...tools.filter((command) => outputOf(command) === undefined).map((command) => command.split(' ')[0]),
       ...libraries.filter((library) => !isInstalled(library)).map((library) => `the library ${library}`),
-      ...(Number.parseInt(process.versions.node, 10) >= 24 ? [] : ['Node 24']),
       ...(hasTestHosts() ? [] : ['the test hosts']),
     ],
   };

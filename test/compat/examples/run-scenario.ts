@@ -99,7 +99,7 @@ export async function runScenario(scenario: Run, files: Files): Promise<void> {
     alias: { '@kimberlite/client': 'kimberlite/client' },
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     jsxFactory: 'element',
   });
   const env = {

@@ -1,4 +1,3 @@
-// This is JavaScript because the benchmarks use it too, and Node 20 cannot load TypeScript.
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

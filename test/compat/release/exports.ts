@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { API, type Checker, ModifierFlags, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/async';
+import { API, type Checker, ModifierFlags, type Symbol as Declared, SymbolFlags } from 'typescript/async';
 import { temporaryDirectory } from '../../support/files.ts';
 import type { Build } from './build.ts';
 

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { API, type Project } from 'typescript/unstable/async';
+import { API, type Project } from 'typescript/async';
 import { temporaryDirectory } from '../../support/files.ts';
 import type { Build } from '../release/build.ts';
 

@@ -5,7 +5,7 @@ import {
   NodeBuilderFlags,
   SymbolFlags,
   type Type,
-} from 'typescript/unstable/async';
+} from 'typescript/async';
 import type { Build } from '../release/build.ts';
 import { compile, entryPointsOf } from './compiler.ts';
 import { labelOf } from './programs.ts';

@@ -63,7 +63,8 @@ test('a standby takes over from an archiver that is paused, cut off from the sto
 
 test('a standby leaves the store to an archiver without --standby, and claims nothing without the cluster', async () => {
   const { space, node, url, start, shows, expectComplete } = await takingTurns(server, 'mixed', ...quick);
-  const [lost, standby] = await Promise.all([start('lost', `ws://127.0.0.1:${await freePort()}`), start('a')]);
+  const nowhere = `ws://127.0.0.1:${await freePort()}`;
+  const [lost, standby] = await Promise.all([start('lost', nowhere), start('a')]);
   await shows('a');
   const plain = archiveTo(space, url, ['--endpoints', node.endpoint, '--name', 'plain']);
   await shows('plain', 'a');

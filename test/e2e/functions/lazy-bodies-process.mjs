@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { inspect } from 'node:util';
 import { installLazyBodies } from '../../../packages/app-runtime/dist/actions/child/lazy-bodies.js';
 import { RequestSource } from '../../../packages/app-runtime/dist/actions/child/lazy-request.js';
-import { unreadTextOf } from '../../../packages/app-runtime/dist/actions/child/lazy-response.js';
 import { unreadResponseOf } from '../../../packages/app-runtime/dist/actions/child/text-response.js';
 
 const isLazy = process.argv[2] === 'lazy';
@@ -93,6 +92,9 @@ const responses = {
         },
       ),
     () => Response.json(undefined),
+    () => Response.json(1n),
+    () => Response.json(1, { status: 304 }),
+    () => new Response(Buffer.from('bytes')),
   ],
   uses: [
     ...bodyUses,
@@ -136,6 +138,6 @@ for (const method of ['GET', 'HEAD']) {
 
 const source = sourceOf('POST', '1');
 const response = Response.json(await source.request().json());
-const skipsStreams = source.built === undefined && (unreadResponseOf(response)?.text ?? unreadTextOf(response)) === '1';
+const skipsStreams = source.built === undefined && unreadResponseOf(response)?.text === '1';
 console.log(JSON.stringify({ observed, skipsStreams }));
 server.close().closeAllConnections();

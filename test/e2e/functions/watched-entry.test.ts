@@ -16,8 +16,7 @@ test.concurrent.each([
     'signals and logging work as usual, and so does the timeout if the watchdog sleeps, waits for the disk or has gone',
     ['signal', 'logged', 'asleep', 'stalledDisk', 'unwatched', 'gates', 'output'],
   ],
-  // Elsewhere, Node 20 cannot tell one thread's time.
-  ...(process.platform === 'linux' ? [['a handler is not charged the time of other threads', ['otherThreads']]] : []),
+  ['a handler is not charged the time of other threads', ['otherThreads']],
 ])(
   '%s',
   async (_, scenarios) => {

@@ -19,8 +19,6 @@ export interface Part {
   readonly stage: Stage;
   readonly steps: readonly Step[];
   readonly env?: Readonly<Record<string, string>>;
-  /** The major version of Node. By default, a part uses the one that started the run. */
-  readonly node?: 20;
 }
 
 const patterns = {
@@ -29,8 +27,6 @@ const patterns = {
   tools: /^test\/e2e\/(browser|cli|drills|health|install|kubernetes|react|sim)\//,
   // These use the fast paths, and must pass without them too.
   bypassed: /^test\/e2e\/(smoke\/|http\/(?!fast-paths|bursts))/,
-  // The shop, and the containment that relies on Node's internals.
-  oldestNode: /^test\/e2e\/(smoke\/|functions\/(containment|lazy-bodies|watched-entry)[.-])/,
   long: /\.long\.test\.ts$/,
   hosts: /^test\/hosts\//,
   upgrade: /\.run\.ts$/,
@@ -74,7 +70,6 @@ function ciParts(files: readonly string[]): Part[] {
     { name: 'tools', stage: 'ci', steps: [testsOf('tools')] },
     { name: 'first-day', stage: 'ci', steps: [testsOf('hosts')] },
     { name: 'no-fast-paths', stage: 'ci', env: { KIMBERLITE_NO_FAST_PATHS: '1' }, steps: [again(patterns.bypassed)] },
-    { name: 'oldest-node', stage: 'ci', node: 20, steps: [again(patterns.oldestNode)] },
   ];
 }
 
@@ -125,12 +120,6 @@ function releaseParts(files: readonly string[]): Part[] {
     ...longParts(files),
     drills(3, 500),
     drills(5, 200),
-    ...(['quick', 'packages', 'clusters', 'tools'] as const).map(
-      (group): Part => ({
-        node: 20,
-        ...release(`node-20-${group}`, tests(files.filter((path) => groupOf(path) === group))),
-      }),
-    ),
     { env: allCases, ...release('all-cases', tests(sampled), kimberlite('sim', '--seed=1', '--runs=20')) },
     ...Array.from({ length: canaryParts }, (_, index) =>
       release(`canaries-${index + 1}`, { type: 'canaries', index, of: canaryParts }),

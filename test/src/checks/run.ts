@@ -84,23 +84,15 @@ async function runStep(step: Step, env: Environment): Promise<Total> {
   }
 }
 
-/** `.ci/run` installs the other versions of Node, and names their directories. */
-function nodeDirectory({ node }: Part): string | undefined {
-  const isCurrent = node === undefined || process.versions.node.startsWith(`${node}.`);
-  return isCurrent ? dirname(process.execPath) : process.env[`TEST_NODE_${node}`] || undefined;
-}
-
 /** Runs every step, also after one has failed. */
 export async function runPart(part: Part): Promise<Total> {
-  const directory = nodeDirectory(part);
-  if (directory === undefined) return failure(`finding Node ${part.node}, which \`.ci/run ${part.name}\` installs,`);
   const { TEST_UPDATE_TIMES, ...inherited } = process.env;
   const env = {
     ...inherited,
     // The record has one time for each file, which is that of its usual run.
-    ...(part.node === undefined && part.env === undefined && part.stage !== 'release' && { TEST_UPDATE_TIMES }),
+    ...(part.env === undefined && part.stage !== 'release' && { TEST_UPDATE_TIMES }),
     ...part.env,
-    PATH: `${directory}${delimiter}${process.env['PATH']}`,
+    PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH']}`,
   };
   let total = nothing;
   for (const step of part.steps) total = sum(total, await runStep(step, env));

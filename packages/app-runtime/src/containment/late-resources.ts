@@ -91,7 +91,7 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
     };
     if (isWaiting) return;
     if (options.budget.isOpen) return run();
-    // `restore` puts the timer's callback back while it waits. Node 24 removes it once the timer has fired, and a later
+    // `restore` puts the timer's callback back while it waits. Node removes it once the timer has fired, and a later
     // `clearTimeout` could then not be detected.
     isWaiting = postpone(options, task, run, restore);
   };

@@ -1,4 +1,3 @@
-/// <reference lib="es2024.sharedmemory" />
 import type { Session } from 'node:inspector';
 import type { entryStates, kinds, steps, words } from './activity.ts';
 import type { CrashNotice, NoticeTarget, RelayedNotice } from '../ports/peer-notices.ts';
@@ -47,9 +46,7 @@ export type WatchdogOrder =
  * had recorded as a crash risk has ended. `ended` is that run's `words.serial`.
  */
 export type WatchdogReport =
-  | { readonly isTiming: true }
-  | { readonly peer: number; readonly wasOpen: boolean }
-  | { readonly ended: number };
+  { readonly isTiming: true } | { readonly peer: number; readonly wasOpen: boolean } | { readonly ended: number };
 
 /**
  * The watchdog's thread. It runs from its source text, which works in every bundle, so it may use nothing else of this

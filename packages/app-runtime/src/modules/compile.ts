@@ -4,8 +4,8 @@ import { type Transform, transform } from 'sucrase';
 import { hooks, Links, rewriteEsModule } from './es-module.ts';
 import { isTypeScript } from './resolve-import.ts';
 
-// Node 20 cannot import TypeScript, and never forgets an ES module. So an application's files are compiled to function
-// bodies. Every step keeps the line numbers, which makes stack traces right without a source map.
+// Node never forgets an ES module, and imports only TypeScript whose types can be erased. So an application's files are
+// compiled to function bodies. Every step keeps the line numbers, which makes stack traces right without a source map.
 
 /** A file as the body of a function. */
 export interface Compiled {
@@ -23,7 +23,7 @@ export interface Compiled {
 }
 
 /** Resolves when `compile` may be called. */
-export const ready: Promise<unknown> = Promise.all([init, initCommonJs()]);
+export const ready: Promise<unknown> = Promise.all([init(), initCommonJs()]);
 
 /** The names that Node lets a module import from this CommonJS code, even if the code has not assigned them. */
 export function commonJsNames(body: string): readonly string[] {
@@ -49,12 +49,12 @@ function scan(typeless: string): { code: string; specifiers: string[]; hasModule
   const [found, , , hasModuleSyntax] = lex(typeless);
   const specifiers: string[] = [];
   let code = typeless;
-  for (const { n: specifier = '', s: start, e: end, ss: keyword, d: parenthesis } of [...found].reverse()) {
+  for (const { type, specifier, start, end, importStart: keyword } of found.toReversed()) {
     const replace = (from: number, to: number, text: string): string => code.slice(0, from) + text + code.slice(to);
-    if (parenthesis === -2) code = replace(start, end, hooks.meta);
-    else if (parenthesis >= 0) code = replace(keyword, keyword + 'import'.length, hooks.dynamic);
+    if (type === 'import-meta') code = replace(start, end, hooks.meta);
+    else if (type === 'dynamic') code = replace(keyword, keyword + 'import'.length, hooks.dynamic);
     else {
-      // Node 20 still accepts the earlier keyword for import attributes.
+      // Modules that were written for Node 20 may have the earlier keyword for import attributes.
       code = code.slice(0, end) + code.slice(end).replace(/^(.[ \t]*)assert\b/, '$1with');
       specifiers.unshift(specifier);
     }

@@ -8,7 +8,7 @@
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
-import compressible from 'compressible';
+import { compressible } from 'compressible';
 import { Slots } from '@kimberlite/node-base/slots';
 import { readPart, type SiteFile } from './site-file.ts';
 

@@ -1,7 +1,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
-import fresh from 'fresh';
+import { fresh } from 'fresh';
 import Negotiator from 'negotiator';
-import parseRange from 'range-parser';
+import { combineRanges, parse as parseRange, type Range } from 'range-parser';
 import type { Content } from './content-cache.ts';
 import { isImmutable } from './hashed-names.ts';
 import type { SiteFile } from './site-file.ts';
@@ -19,20 +19,17 @@ export interface FileResponse {
  * Parses a Range header, adding two rules of RFC 9110 that the library lacks: a list may have empty elements, and a
  * suffix may be longer than the file.
  */
-function rangesOf(header: string, size: number): ReturnType<typeof parseRange> | [] {
-  const ranges = header
-    .slice('bytes='.length)
-    .split(',')
-    .map((range) => range.trim())
-    .filter((range) => range !== '');
-  const isLongSuffix = (range: string): boolean => /^-\d+$/.test(range) && -Number(range) > size;
-  if (!ranges.some(isLongSuffix)) return parseRange(size, `bytes=${ranges.join()}`, { combine: true });
-  // A suffix longer than the file selects all of it. For an empty file, ignore the range, because `Content-Range`
-  // cannot describe it.
-  return size === 0 ? [] : parseRange(size, 'bytes=0-');
+/** The bit in range-parser's `code` for a range that lies outside the file. */
+const outsideFile = 2;
+
+/** The ranges that a header selects. A malformed header selects none. Null if they all lie outside the file. */
+function rangesOf(header: string, size: number): readonly Range[] | null {
+  const { code, ranges } = parseRange(size, header);
+  return ranges.length === 0 && (code & outsideFile) !== 0 ? null : combineRanges(ranges);
 }
 
-/** Answers a GET or HEAD by its conditions, its range and the encodings that it accepts. */
+const isReload = ({ headers }: HttpRequest): boolean => /(^|,)\s*no-cache\s*(,|$)/.test(headers['cache-control'] ?? '');
+
 export function responseFor(request: HttpRequest, file: SiteFile, { hash, copies }: Content): FileResponse {
   const etag = `"${hash}"`;
   const { range = '', 'if-range': rangeOf = etag, 'if-match': required = '*' } = request.headers;
@@ -46,11 +43,12 @@ export function responseFor(request: HttpRequest, file: SiteFile, { hash, copies
     'cache-control': isImmutable(file.name) ? 'public, max-age=31536000, immutable' : 'no-cache',
     vary: 'accept-encoding',
   };
-  if (fresh(request.headers, { etag })) return { status: 304, headers };
+  const validators = { getHeader: (name: string) => (name === 'etag' ? etag : undefined) };
+  if (!isReload(request) && fresh(request.headers, validators)) return { status: 304, headers };
   const ranges = hasRange ? rangesOf(range, file.size) : [];
-  if (ranges === -1) return { status: 416, headers: { 'content-range': `bytes */${file.size}` } };
+  if (ranges === null) return { status: 416, headers: { 'content-range': `bytes */${file.size}` } };
   // A server may answer malformed or several ranges with the whole file.
-  const part = ranges !== -2 && ranges.length === 1 ? ranges[0] : undefined;
+  const part = ranges.length === 1 ? ranges[0] : undefined;
   const [start, end] = part === undefined ? [0, copy?.length ?? file.size] : [part.start, part.end + 1];
   headers['content-type'] = file.type;
   headers['content-length'] = end - start;

@@ -70,7 +70,7 @@ export async function bundlePackages(
   const code = await bundle({
     entryPoints: ['kimberlite-packages'],
     format: 'cjs',
-    target: 'node20.19',
+    target: 'node26',
     conditions: ['module-sync'],
     keepNames: true,
     define: { 'import.meta': '__importMeta' },

@@ -54,7 +54,7 @@ export class TableDriver extends Driver {
 
 /**
  * Copies a command with this idempotency key. The key is listed before the spread, because adding a member after one is
- * slow on Node 20, and assigned again in case the spread has overwritten it.
+ * slow in V8, and assigned again in case the spread has overwritten it.
  */
 export const withId = (command: object, idempotencyId: string): object =>
   Object.assign({ idempotencyId, ...command }, { idempotencyId });

@@ -130,6 +130,7 @@ export class KimberliteError extends Error {
 
 // `fields` is declared in this merged interface so that a subclass can still declare its own `fields`, of any type, as
 // a property or an accessor. Release 0.3.0 allowed that, because it had no such member.
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging
 export interface KimberliteError {
   /** What a function's schema has refused in its input. It is empty for any other error. */
   readonly fields: Lenient<this, readonly FieldError[], unknown>;

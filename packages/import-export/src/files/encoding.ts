@@ -6,7 +6,7 @@ import { quoted } from './field.ts';
 import type { Input } from './input.ts';
 import { decodingCheck, wideEncodingOf } from './transcode.ts';
 
-// Decoding uses iconv-lite because Node 20's TextDecoder reads Windows-1252 as Latin-1, which loses € and curly quotes.
+// Decoding uses iconv-lite because TextDecoder lacks encodings that exports have, such as UTF-32 and most DOS code pages.
 
 /** Parses --encoding. */
 export function encodingName(name: string): string {

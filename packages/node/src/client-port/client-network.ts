@@ -53,7 +53,7 @@ import {
   livenessTickMs,
   serverSocketOptions,
 } from '../network/socket-limits.ts';
-import { refuseUpgrade, type Upgrade, WebSocketOrPlainRequest } from '../network/websocket-upgrade.ts';
+import { asksForWebSocket, refuseUpgrade, type Upgrade } from '../network/websocket-upgrade.ts';
 import { StreamSocket } from '../network/stream-socket.ts';
 import { ClientRefusals } from './client-refusals.ts';
 import { ClientSlots, type ClientSlotsOptions } from './client-slots.ts';
@@ -154,7 +154,7 @@ export class ClientNetwork implements Clients {
       queueBytesMax: options.queueBytesTotalMax,
       serve: (stream, source) => this.enqueueStream(stream, source, null),
     });
-    const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
+    const server = createServer({ shouldUpgradeCallback: asksForWebSocket, ...clientServerOptions });
     const { inputs, visitors, congested, logger } = options;
     const intake = new HttpIntake(server, {
       inputs,

@@ -1,4 +1,4 @@
-import { IncomingMessage, STATUS_CODES } from 'node:http';
+import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { closeGraceMs } from './socket-limits.ts';
 
@@ -11,22 +11,10 @@ export interface Upgrade {
 }
 
 /**
- * A request that counts as an upgrade only if it asks for a WebSocket. Node otherwise hands every offer, such as `h2c`,
- * to the server's `upgrade` listener, which cannot serve it over HTTP/1.1. Node 20 has no `shouldUpgradeCallback`.
+ * A server's `shouldUpgradeCallback`. Node otherwise hands every offer, such as `h2c`, to the `upgrade` listener, which
+ * cannot serve it over HTTP/1.1.
  */
-export class WebSocketOrPlainRequest extends IncomingMessage {
-  // Uses `declare`, because a real field's initializer would overwrite the value that the base constructor sets through
-  // the setter.
-  declare private offersUpgrade: boolean | null;
-
-  get upgrade(): boolean {
-    return this.offersUpgrade === true && (this.method === 'CONNECT' || /websocket/i.test(this.headers.upgrade ?? ''));
-  }
-
-  set upgrade(offersUpgrade: boolean | null) {
-    this.offersUpgrade = offersUpgrade;
-  }
-}
+export const asksForWebSocket = ({ headers }: IncomingMessage): boolean => /websocket/i.test(headers.upgrade ?? '');
 
 /** Answers an upgrade request with an HTTP error that says why, and ends the connection. */
 export function refuseUpgrade(socket: Duplex, status: number, why: string): void {

@@ -1,4 +1,3 @@
-/// <reference lib="es2024.arraybuffer" />
 import { MessageChannel } from 'node:worker_threads';
 
 // V8 starts a full collection once buffers have grown by 64 MiB, or the heap has reached its limit. It then hurries:

@@ -20,21 +20,14 @@ const youngRequests = '--no-allocation-site-pretenuring';
 const keptCode = '--no-flush-bytecode';
 
 /**
- * Options by V8's major version. The `sparkplug`, `maglev` and `turbofan` options compile a function after fewer calls:
- * most of the request path runs once per op, so by default it is interpreted for thousands of ops. Version 11 gets only
- * baseline code early, because its one optimizer is slow: after a failover or a move, it would take the cores that the
- * backlog needs. V8 prints an error for an option that it does not know, so later versions keep their defaults.
+ * Compiles a function after fewer calls. Most of the request path runs once per op, so by default it is interpreted for
+ * thousands of ops.
  */
+const earlyCompilation = ['--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=500'];
+
+/** By V8's major version. V8 prints an error for an option that it does not know, so later versions keep their defaults. */
 const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
-  11: [fewerCollections, keptCode, youngRequests, '--always-sparkplug'],
-  12: [fewerCollections, keptCode, youngRequests],
-  13: [
-    fewerCollections,
-    keptCode,
-    youngRequests,
-    '--invocation-count-for-maglev=50',
-    '--invocation-count-for-turbofan=500',
-  ],
+  14: [fewerCollections, keptCode, youngRequests, ...earlyCompilation],
 };
 
 export const v8Options = (v8Version: string): readonly string[] =>

@@ -1,13 +1,13 @@
 import { fail } from '@kimberlite/tooling';
 import { type Host, runChecked, script } from './host.ts';
 import { layout } from './layout.ts';
-import { installAdvice } from './node-support.ts';
+import { installAdvice, majorMin } from './node-support.ts';
 
 export interface NodeCandidate {
   readonly path: string;
   /** The path with all symbolic links resolved. */
   readonly realPath: string;
-  /** Such as `v24.1.0`, or empty if a user without privileges cannot run it. */
+  /** Such as `v26.1.0`, or empty if a user without privileges cannot run it. */
   readonly version: string;
 }
 
@@ -35,10 +35,7 @@ const outsideSandbox = /^\/(home|root|run\/user|tmp|var\/tmp)\/|\/snap$/;
 const isUsable = ({ path, realPath, version }: NodeCandidate): boolean =>
   version !== '' && !outsideSandbox.test(path) && !outsideSandbox.test(realPath);
 
-function isRecent({ version }: NodeCandidate): boolean {
-  const [major = 0, minor = 0] = version.slice(1).split('.').map(Number);
-  return major > 20 || (major === 20 && minor >= 19);
-}
+const isRecent = ({ version }: NodeCandidate): boolean => Number.parseInt(version.slice(1), 10) >= majorMin;
 
 export function chooseNode(name: string, candidates: readonly NodeCandidate[]): NodeCandidate {
   const chosen = candidates.find((each) => isUsable(each) && isRecent(each));
@@ -50,7 +47,7 @@ export function chooseNode(name: string, candidates: readonly NodeCandidate[]): 
   );
   throw fail(
     'NodeMissing',
-    [`${name} needs Node.js 20.19 or later for all users.`, ...new Set(reasons)].join(' '),
+    [`${name} needs Node.js ${majorMin} or later for all users.`, ...new Set(reasons)].join(' '),
     installAdvice(Date.now()),
   );
 }

@@ -1,24 +1,22 @@
 // When Node.js stops receiving security fixes, by https://github.com/nodejs/Release.
 
-/** Up to 26, only even versions have long-term support. Every later one has it, and is named after its year. */
-export function supportEndsAtMs(major: number): number {
-  if (major > 26) return Date.UTC(2003 + major, 3, 30);
-  return major % 2 === 0 ? Date.UTC(2016 + major / 2, 3, 30) : Date.UTC(2014 + (major - 1) / 2, 5, 1);
-}
+/** The oldest version that this release runs on. */
+export const majorMin = 26;
 
-/** The newest version that this release is tested with. */
-const majorTested = 24;
+/** Every version from 26 on has long-term support, and is named after its year. */
+export const supportEndsAtMs = (major: number): number => Date.UTC(2003 + major, 3, 30);
+
 /** An advised version has at least this much support left. */
 const supportLeftMsMin = 180 * 86_400_000;
 
 /** How to get a supported Node.js. It does not advise the distribution's package, which is often years old. */
 export function installAdvice(nowMs: number): string {
-  let major = majorTested;
+  let major = majorMin;
   while (supportEndsAtMs(major) < nowMs + supportLeftMsMin) major += 1;
   return `Unpack Node.js ${major} from https://nodejs.org/download into /usr/local; the distribution's own package may be too old.`;
 }
 
-/** The warning for a version such as `v20.19.0`, or null while it is supported. */
+/** The warning for a version such as `v26.1.0`, or null while it is supported. */
 export function describeEndedSupport(version: string, nowMs: number): string | null {
   const major = Number.parseInt(version.slice(1), 10);
   const endMs = supportEndsAtMs(major);

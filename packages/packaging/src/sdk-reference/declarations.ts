@@ -1,6 +1,6 @@
 // Reads what the reference shows from the compiler's syntax trees.
-import * as ast from 'typescript/unstable/ast';
-import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/sync';
+import * as ast from 'typescript/ast';
+import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/sync';
 import { type Docstring, docstringOf, isInternal, tagsOf } from './docstring.ts';
 
 /** One overload of a function or method. */

@@ -1,4 +1,4 @@
-import type { Node } from 'typescript/unstable/ast';
+import type { Node } from 'typescript/ast';
 
 export interface Docstring {
   readonly text: string;

@@ -1,4 +1,4 @@
-import type { Symbol as Declared } from 'typescript/unstable/sync';
+import type { Symbol as Declared } from 'typescript/sync';
 import type { Declaration, Field, Overload } from './declarations.ts';
 import { type Docstring, tagsOf } from './docstring.ts';
 

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { isExportSpecifier } from 'typescript/unstable/ast';
-import { API, type Symbol as Declared, type Project, SymbolFlags } from 'typescript/unstable/sync';
+import { isExportSpecifier } from 'typescript/ast';
+import { API, type Symbol as Declared, type Project, SymbolFlags } from 'typescript/sync';
 import { type Declaration, declarationOf, withoutAlias } from './declarations.ts';
 import { docstringOf, isInternal, tagsOf } from './docstring.ts';
 import { anchorOf, type Links, link, sectionOf, sentence } from './markdown.ts';
@@ -33,7 +33,7 @@ function withProject<T>(repository: string, use: (project: Project) => T): T {
     const files = entryPoints.map(({ source }) => join(repository, source));
     const config = join(scratch, 'tsconfig.json');
     writeFileSync(config, JSON.stringify({ compilerOptions, files }));
-    const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [config] }).getProjects();
     if (project === undefined) throw new Error(`cannot open ${config}`);
     return use(project);
   } finally {

@@ -1,7 +1,5 @@
 import { usesFastPaths } from '@kimberlite/client/internal';
 import { allowRequestStandIns } from './lazy-request.ts';
-import { deferResponseStreams, deferStreamsNow } from './lazy-response.ts';
-import { hasPrivateState } from './stand-ins.ts';
 import { allowResponseStandIns } from './text-response.ts';
 
 /** Reading one of these globals loads the runtime's undici. */
@@ -53,9 +51,7 @@ function withholdingDispatcher(load: () => void): void {
  */
 export function installLazyBodies(): void {
   if (!usesFastPaths || !('Response' in globalThis)) return;
-  if (process.version.startsWith('v20.')) return deferResponseStreams();
   withholdingDispatcher(() => {
-    if (!hasPrivateState()) return deferStreamsNow();
     allowRequestStandIns();
     allowResponseStandIns();
   });

@@ -1,17 +1,13 @@
-import { usesFastPaths } from '@kimberlite/client/internal';
 import type { RouteRequest } from '../protocol/messages.ts';
 import { allowStandIns, type Answer } from './stand-ins.ts';
 
 // Creating the stream and the signal of a `Request` costs more than the rest of a small route, and most handlers use
-// neither. So a handler gets a stand-in: an object that builds the real `Request` on demand. Up to Node 22, a `Request`
-// keeps its state under symbols, so getters for those symbols suffice, even for `fetch`. Later runtimes need
-// `allowRequestStandIns`.
+// neither. So a handler gets a stand-in: an object that builds the real `Request` on demand.
 
 type Body = Uint8Array | ReadableStream<Uint8Array> | null;
 type Head = Pick<RouteRequest, 'method' | 'url' | 'headers'>;
 
 const decoder = new TextDecoder();
-const source = Symbol('source');
 
 /**
  * What a handler's `Request` is made from. Keep it during the run: a request's signal fires only while the request is
@@ -35,9 +31,7 @@ export class RequestSource {
 
   request(): Request {
     // Use this stand-in only if the application has not replaced the global `Request`, whose own class it would expect.
-    if (allowed?.Request === this.Class) return allowed.create(this);
-    if (prototype === undefined) prototype = usesFastPaths ? lazyPrototype() : null;
-    return prototype === null ? this.real() : standIn(prototype, this);
+    return allowed?.Request === this.Class ? allowed.create(this) : this.real();
   }
 
   headers(): Headers {
@@ -124,50 +118,4 @@ export function allowRequestStandIns(): void {
     apply: (original, self, args) => Reflect.apply(original, self, withReal(args)),
   });
   allowed = { Request: Accepting, create };
-}
-
-interface LazyRequest {
-  [source]: RequestSource;
-}
-
-let prototype: object | null | undefined;
-/** The symbol properties that each stand-in gets as its own, because a framework may replace its prototype. */
-const symbols: PropertyDescriptorMap = {};
-
-function standIn(members: object, from: RequestSource): Request {
-  const request = Object.create(members, symbols) as Request & LazyRequest;
-  request[source] = from;
-  return request;
-}
-
-/**
- * Builds the prototype of lazy requests. Returns null if this runtime does not accept them in place of a real
- * `Request`.
- */
-function lazyPrototype(): object | null {
-  const members = Object.create(Request.prototype) as object;
-  for (const name of Object.keys({ ...getters, ...readers })) {
-    const answer = answerFor(name, function (this: Request) {
-      return Reflect.get(this, name).call(this);
-    });
-    const member = function (this: LazyRequest): unknown {
-      return answer(this[source], []);
-    };
-    const access = name in getters ? { get: member } : { value: member, writable: true };
-    Object.defineProperty(members, name, { enumerable: true, configurable: true, ...access });
-  }
-  const probe = new RequestSource({ method: 'PUT', url: 'http://localhost/', headers: [] }, null, () => null);
-  for (const key of Object.getOwnPropertySymbols(probe.real())) {
-    symbols[key] = {
-      get(this: LazyRequest): unknown {
-        return Reflect.get(this[source].real(), key);
-      },
-    };
-  }
-  try {
-    const request = standIn(members, probe);
-    return new Request(request).method === request.clone().method && !request.signal.aborted ? members : null;
-  } catch {
-    return null;
-  }
 }

@@ -18,7 +18,6 @@ import { usedBytes } from './idle-watch.ts';
 import { spoolLargeBodies } from './large-bodies.ts';
 import { LargeReads, paceLargeReads } from './large-reads.ts';
 import { installLazyBodies } from './lazy-bodies.ts';
-import { withFetchPrepared } from './prepare-fetch.ts';
 import { Spool } from './spool.ts';
 
 /** Uncaught errors that are reported between two heartbeats, so that a loop of them cannot flood the node. */
@@ -88,10 +87,8 @@ function freed(): void {
 async function load({ path, texts, spoolDirectory }: Load): Promise<void> {
   try {
     await guarded;
-    const { functions } = await withFetchPrepared(() => {
-      installLazyBodies();
-      return loadFunctions(path, texts);
-    });
+    installLazyBodies();
+    const { functions } = await loadFunctions(path, texts);
     const spool = new Spool({ directory: spoolDirectory, memoryBytes, freed });
     if (editionHas(functions, 'paced-routes')) {
       spoolLargeBodies(spool);

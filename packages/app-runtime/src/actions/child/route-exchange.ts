@@ -2,7 +2,6 @@ import { chunkBytesMax } from '../protocol/limits.ts';
 import type { FromExecutor, ResponseHead, ResponsePart, RouteRequest } from '../protocol/messages.ts';
 import { takeSpooledBody } from './large-bodies.ts';
 import { RequestSource } from './lazy-request.ts';
-import { unreadTextOf } from './lazy-response.ts';
 import { headOf, isTestedEncoding, mayBeEncoded, plainHead } from './response-head.ts';
 import type { Spool } from './spool.ts';
 import { unreadResponseOf } from './text-response.ts';
@@ -124,7 +123,7 @@ export class RouteExchange {
     const unread = unreadResponseOf(response);
     if (!(response instanceof Response) || (unread === undefined && response.type === 'error'))
       throw new TypeError("a route must return a Response, such as new Response('ok')");
-    const text = unread?.text ?? unreadTextOf(response);
+    const text = unread?.text;
     if (text === undefined) this.reader = (this.untested = response.body)?.getReader();
     this.adoptSpooledBody();
     this.head = unread?.isPlain === true ? plainHead(unread.contentType) : headOf(response);

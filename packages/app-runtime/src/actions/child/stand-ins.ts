@@ -1,6 +1,6 @@
-// From Node 24 on, `Request` and `Response` keep their state in private fields, which only their costly constructors
-// can set. A stand-in is a cheap substitute that has the class's prototype but not those fields. Each member of the
-// prototype is patched to recognise a stand-in and use another implementation for it.
+// `Request` and `Response` keep their state in private fields, which only their costly constructors can set. A stand-in
+// is a cheap substitute that has the class's prototype but not those fields. Each member of the prototype is patched to
+// recognise a stand-in and use another implementation for it.
 
 type Member = (this: unknown, ...args: unknown[]) => unknown;
 
@@ -19,9 +19,6 @@ export interface StandIns<Real, Source> {
 
 /** Answers one getter or method for a stand-in. */
 export type Answer<Source> = (source: Source, args: unknown[]) => unknown;
-
-/** Whether the runtime keeps the state of a `Request` or a `Response` in private fields, and not under symbols. */
-export const hasPrivateState = (): boolean => Number.parseInt(process.versions['undici'] ?? '', 10) >= 7;
 
 /**
  * Patches every member of a built-in prototype to support stand-ins. `answerFor` gets a member's name and original

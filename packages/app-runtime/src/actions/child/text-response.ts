@@ -1,9 +1,11 @@
 import { chunkBytesMax } from '../protocol/limits.ts';
-import { replaceTextConstructors, withoutBody } from './lazy-response.ts';
 import { allowStandIns, type StandIns } from './stand-ins.ts';
 
-// On runtimes whose `Response` has private fields, `new Response(shortText)` returns a cheap substitute (see
-// stand-ins.ts). Most are sent without a real `Response` ever being built.
+// The stream of a `Response` takes a third of a small route's time in this process. So `new Response(shortText)` returns
+// a cheap substitute (see stand-ins.ts). Most are sent without a real `Response` ever being built.
+
+/** The statuses that allow no body. */
+const withoutBody: readonly number[] = [204, 205, 304];
 
 /** The members that do not depend on the body. */
 const headMembers = ['type', 'url', 'redirected', 'status', 'ok', 'statusText', 'headers'];
@@ -73,6 +75,23 @@ export function unreadResponseOf(response: unknown): TextResponse | undefined {
   const isUnchanged =
     Object.getPrototypeOf(response) === Response.prototype && Object.getOwnPropertyNames(response).length === 0;
   return isUnchanged ? source : undefined;
+}
+
+/** Has `new Response(text)` and `Response.json` call `withText`, with the default content type. */
+function replaceTextConstructors(withText: (text: string, type: string, init?: ResponseInit) => Response): void {
+  const Native = Response;
+  const Deferring: typeof Response = new Proxy(Native, {
+    construct: (_, args: [unknown, ResponseInit?], target) =>
+      typeof args[0] === 'string' && target === Deferring
+        ? withText(args[0], 'text/plain;charset=UTF-8', args[1])
+        : Reflect.construct(Native, args, target === Deferring ? Native : target),
+  });
+  const { json } = Native;
+  Native.json = (data, init) => {
+    const text: string | undefined = JSON.stringify(data);
+    return text === undefined ? json(data, init) : withText(text, 'application/json', init);
+  };
+  globalThis.Response = Native.prototype.constructor = Deferring;
 }
 
 /**

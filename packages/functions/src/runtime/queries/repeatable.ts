@@ -41,7 +41,7 @@ class Tape {
   }
 }
 
-/** The part of `Temporal` that is used here. Not every supported Node has it. */
+/** The part of `Temporal` that is used here. Node can be built without it. */
 interface TemporalApi {
   readonly Now: Record<string, (zone?: unknown) => unknown>;
   readonly Instant: {

@@ -135,7 +135,7 @@ class AnswerWriter {
       this.value(member, depth);
       separator = comma;
     }
-    // Decline an object without members: it may be an iterator, whose constructor is `Object` on Node 20.
+    // Decline an object without members: it may be an iterator whose constructor is `Object`.
     if (separator === recordStart) return false;
     this.byte(recordEnd);
     return true;

@@ -6,11 +6,7 @@ import { withRepairs } from './repairs.ts';
 /** Below this share of the timeout in CPU time, the process was paused, starved or blocked rather than computing. */
 const computingShareMin = 0.5;
 
-/**
- * Reads this thread's CPU time. Node 20 offers only that of the whole process, which includes the garbage collector's
- * and the compiler's threads.
- */
-const cpuUsage: typeof process.cpuUsage = (Reflect.get(process, 'threadCpuUsage') ?? process.cpuUsage).bind(process);
+const cpuUsage = process.threadCpuUsage.bind(process);
 
 function usedCpuMs(): number {
   const { user, system } = cpuUsage();
