@@ -68,7 +68,7 @@ async function createTexts(db, tenantId) {
 
 async function repeatFor(durationMs, work) {
   const times = [];
-  for (const endMs = performance.now() + durationMs; performance.now() < endMs; ) times.push(await timed(work));
+  for (const endMs = performance.now() + durationMs; performance.now() < endMs;) times.push(await timed(work));
   return median(times);
 }
 

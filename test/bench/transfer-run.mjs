@@ -32,7 +32,7 @@ for await (const [load] of messages) {
 function pick() {
   const point = Math.random() * cumulative[accounts - 1];
   let low = 0;
-  for (let high = accounts - 1; low < high; ) {
+  for (let high = accounts - 1; low < high;) {
     const middle = (low + high) >> 1;
     if (cumulative[middle] < point) low = middle + 1;
     else high = middle;

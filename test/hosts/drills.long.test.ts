@@ -88,7 +88,7 @@ async function passEachScenario(lab: Lab): Promise<void> {
 async function midFault(lab: Lab, ...args: readonly string[]) {
   const options = { cwd: lab.directory, bin: lab.bin, env: lab.env };
   const isStruck = () => lab.hosts.some((host) => existsSync(host.path('/run/kimberlite-drill-fault/struck')));
-  for (const deadlineMs = performance.now() + slowly.timeout; ; ) {
+  for (const deadlineMs = performance.now() + slowly.timeout; ;) {
     const drill = startCli(['drill', ...args, ...short, ...allowed], options);
     await until(`${args[0]} strikes`, () => drill.child.exitCode !== null || isStruck(), slowly.timeout);
     // The mark precedes the fault.

@@ -86,7 +86,7 @@ export function nameContent(header: PrepareHeader, content: Iterable<Uint8Array>
   };
   for (const piece of content) {
     contentBytes += piece.length;
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const room = Math.min(piece.length - at, checkpointPartBytes - filled);
       part.set(piece.subarray(at, at + room), filled);
       filled += room;

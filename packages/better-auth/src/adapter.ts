@@ -24,8 +24,7 @@ interface Target {
 }
 
 type Change =
-  | { readonly type: 'find' | 'delete' }
-  | Pick<Extract<Operation, { type: 'update' }>, 'type' | 'set' | 'add'>;
+  { readonly type: 'find' | 'delete' } | Pick<Extract<Operation, { type: 'update' }>, 'type' | 'set' | 'add'>;
 
 interface AdapterOptions {
   readonly encrypted?: EncryptedValues;
@@ -54,7 +53,7 @@ const methodsOf =
       const [model, filter] = [keyOf(target), filterFor(target)];
       const pageRows = change.type === 'delete' && model === 'user' ? deletedUsersMax : pageRowsMax;
       const rows: Row[] = [];
-      for (let cursor: string | undefined; rows.length < limit; ) {
+      for (let cursor: string | undefined; rows.length < limit;) {
         const page = { limit: Math.min(pageRows, limit - rows.length), ...(cursor !== undefined && { cursor }) };
         const found = await perform({ model, query: { ...filter, ...shape, ...page }, ...change });
         rows.push(...found.rows);

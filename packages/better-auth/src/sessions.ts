@@ -20,7 +20,7 @@ const lastRowsMax = 20;
 export async function deleteSessions(alone: Perform, perform: Perform, filter: Filter): Promise<number> {
   const query = (limit: number): object => ({ ...filter, select: ['id'], limit });
   let count = 0;
-  for (let pageRows = pageRowsMax; ; ) {
+  for (let pageRows = pageRowsMax; ;) {
     const { rows } = await alone({ type: 'find', model, query: query(pageRows + lastRowsMax) });
     if (rows.length <= lastRowsMax) break;
     const ids = rows.slice(lastRowsMax).map(({ id }) => id);

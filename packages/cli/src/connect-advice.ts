@@ -30,7 +30,7 @@ const valueIn = (text: string | undefined, key: string): string | undefined =>
 /** `directory`, and those above it up to the project's root. Outside a project, only itself. */
 function projectDirectories(directory: string): readonly string[] {
   const found = [directory];
-  for (let each = directory; !['package.json', '.git'].some((name) => existsSync(join(each, name))); ) {
+  for (let each = directory; !['package.json', '.git'].some((name) => existsSync(join(each, name)));) {
     if (dirname(each) === each) return [directory];
     each = dirname(each);
     found.push(each);

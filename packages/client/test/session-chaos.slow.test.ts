@@ -136,7 +136,7 @@ class Chaos {
 
   /** Applies what can be applied in order; the rest waits for its gap to close. */
   private drain(): void {
-    for (let again = true; again; ) {
+    for (let again = true; again;) {
       again = false;
       for (const item of [...this.queue]) {
         if (!this.execute(item.request, item.connection)) continue;

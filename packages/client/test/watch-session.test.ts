@@ -228,7 +228,7 @@ it('delivers complete positions as they arrive, although every message ends with
   session.step({ type: 'frame', connection: 1, frame: welcomeOf(codec, 0) }, 2);
   const batches: { ids: unknown[]; through: number }[] = [];
   let place = { through: 0, taken: 0 };
-  for (let isMore = true; isMore; ) {
+  for (let isMore = true; isMore;) {
     const read = reader.value.next(state, place);
     if (read.type !== 'changes') throw new Error(read.type);
     [place, isMore] = [read.next, read.more];

@@ -22,8 +22,7 @@ type Piped<Value> = { readonly pipe: (target: { readonly _zod: { readonly output
 
 /** Any {@link StandardSchema}, as the input of a function. */
 export type Validator<Input, Output> =
-  | StandardSchema<Input, Output>
-  | (StandardSchema<Input, Output> & Piped<Input> & Piped<Output>);
+  StandardSchema<Input, Output> | (StandardSchema<Input, Output> & Piped<Input> & Piped<Output>);
 
 /** Allows any `Input` or `Output`. Without a constraint, the compiler refuses `mutation` as a `MutationDefiner`. */
 export type AnyValue = unknown;

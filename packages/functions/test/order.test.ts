@@ -8,7 +8,7 @@ import { call, Primary } from './primary.ts';
 
 const notes = defineTable('notes', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
 const busy = (ms) => {
-  for (const end = performance.now() + ms; performance.now() < end; );
+  for (const end = performance.now() + ms; performance.now() < end;);
 };
 const functions = defineFunctions({
   save: mutation(z.object({ text: z.string(), ms: z.number().default(0) }), ({ tx }, { text, ms }) => {

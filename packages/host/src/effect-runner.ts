@@ -67,7 +67,7 @@ export class EffectRunner<State, E> {
 
   executeStep(effects: Effect<E>[]): void {
     this.effects = effects;
-    for (this.started = 0; this.started < effects.length; ) this.execute(effects[this.started++] as Effect<E>);
+    for (this.started = 0; this.started < effects.length;) this.execute(effects[this.started++] as Effect<E>);
     effects.length = 0;
   }
 

@@ -39,7 +39,7 @@ function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, before = [], ...opti
     hosts.run(isInserted ? 250 : 1_000);
     return isInserted;
   };
-  for (let refusals = 0; refusals < 4 && rows < rowsMax; ) refusals = insert() ? 0 : refusals + 1;
+  for (let refusals = 0; refusals < 4 && rows < rowsMax;) refusals = insert() ? 0 : refusals + 1;
   const packBytes = () =>
     hosts.disks.map((each) =>
       each.fileNames().reduce((sum, file) => sum + (file.endsWith('.pack') ? each.sizeOf(file) : 0), 0),
@@ -56,7 +56,7 @@ function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, before = [], ...opti
 
 function repeatWhileMore(exec, command) {
   const counts = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const outcome = exec(command);
     expect(outcome).toMatchObject({ ok: true });
     counts.push(outcome.result.count);

@@ -28,14 +28,14 @@ export class Spool {
   /** Writes text at a byte offset, and returns the offset of its end. */
   write(text: string, at: number): number {
     const bytes = Buffer.from(text);
-    for (let done = 0; done < bytes.length; )
+    for (let done = 0; done < bytes.length;)
       done += writeSync(this.open(), bytes, done, bytes.length - done, at + done);
     return at + bytes.length;
   }
 
   read(from: number, to: number): Buffer {
     const bytes = Buffer.allocUnsafe(to - from);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const count = readSync(this.open(), bytes, done, bytes.length - done, from + done);
       if (count === 0) throw fail('FileChanged', `${this.path ?? 'A temporary file'} is shorter than it was written.`);
       done += count;

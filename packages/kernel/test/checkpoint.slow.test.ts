@@ -328,7 +328,7 @@ describe('damaged bytes', () => {
   function recordsOf(bytes: Uint8Array): Uint8Array[] {
     const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const records: Uint8Array[] = [];
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const valueAt = at + 9 + data.getUint32(at + 1);
       const end = valueAt + data.getUint32(valueAt - 4);
       records.push(bytes.subarray(at, end));

@@ -37,7 +37,7 @@ function outcome(query, isInLog: boolean) {
 
 function expectPages(query, ids: number[], isInLog: boolean): void {
   const found = [];
-  for (let cursor: string | undefined; found.length === 0 || cursor !== undefined; ) {
+  for (let cursor: string | undefined; found.length === 0 || cursor !== undefined;) {
     const page = outcome({ ...query, cursor }, isInLog);
     // An offset needs the planner.
     expect(JSON.stringify(page)).toBe(JSON.stringify(outcome({ ...query, cursor, offset: 0 }, isInLog)));

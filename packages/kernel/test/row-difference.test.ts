@@ -27,7 +27,7 @@ function historyOf(texts: readonly string[], expires: readonly boolean[] = []): 
 }
 
 function isIntact(log: ChangeLog): boolean {
-  for (const steps = checkChangeLog(log); ; ) {
+  for (const steps = checkChangeLog(log); ;) {
     const { done, value } = steps.next();
     if (done) return value;
   }

@@ -22,7 +22,7 @@ function storedTable(rows: number, textLength: number) {
   kernel.create('t', { n: 'int', kind: 'int', blob: 'bytes', text: 'text' });
   expect(kernel.run({ type: 'CreateIndex', ...at, index: 'byKind', columns: ['kind'] }).ok).toBe(true);
   const text = 'x'.repeat(textLength);
-  for (let id = 0; id < rows; ) {
+  for (let id = 0; id < rows;) {
     const row = () => ({ id, n: id % 1_999, kind: id % 7, blob: Uint8Array.of(id++ % 2), text });
     expect(kernel.run({ type: 'InsertMany', ...at, rows: Array.from({ length: 100 }, row) }).ok).toBe(true);
   }

@@ -91,7 +91,7 @@ test('a reader passes through a large cold position in short slices, and can kee
   kernel.fill('notes', 600, () => ({ text: 'x'.repeat(1_000) }));
   kernel.save('restart');
   const rows: (RowView | null)[] = [];
-  for (let place: ChangePlace = { through: 0, taken: 0 }; place.through < kernel.state.position; ) {
+  for (let place: ChangePlace = { through: 0, taken: 0 }; place.through < kernel.state.position;) {
     replica.reads = [];
     const slice = sliceChanges(kernel.state, 1, place);
     if (slice.type === 'gone') throw new Error('the changes are gone');

@@ -27,7 +27,7 @@ export class Machine {
   }
 
   rest(): void {
-    for (this.seen(); this.disk.step(); ) this.seen();
+    for (this.seen(); this.disk.step();) this.seen();
   }
 
   open(): OpenedLog {

@@ -72,7 +72,7 @@ test('a power cut at any point of an erasure loses nothing, and the erasure can 
       acknowledged = [...retained, concurrent];
     });
     expect(erase(m, log)).toBe(true);
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       const step = m.await<ScrubStep>((done) => log.scrub([], done));
       expect(step.found).toEqual([]);
       isOver = step.passEnded;

@@ -80,7 +80,7 @@ describe('writing segments', () => {
     const wanted = tree(range(16, 4));
     const fetched: Checksum[] = [];
     expect(p.store([{ name: wanted.root, bytes: leaf.bytes }])).toBe(false);
-    for (let isComplete = false; !isComplete; ) {
+    for (let isComplete = false; !isComplete;) {
       p.restart().trim(2 as Op, p.kept);
       expect(p.scrub()).toEqual([]);
       const walk = p.log.segments.walk(wanted.root);

@@ -128,7 +128,7 @@ function fetchCheckpoint(b: Bench, log: Log): void {
 
 /** Two passes, fetching from the peer what a replica would. */
 function scrub(b: Bench, opened: OpenedLog, unusedAbove = head): void {
-  for (let passes = 0; passes < 2; ) {
+  for (let passes = 0; passes < 2;) {
     const step = b.clockwork.await<ScrubStep>((done) => opened.log.scrub([ref], done, () => unusedAbove));
     for (const found of step.found) {
       if (found.kind === 'prepare')

@@ -61,7 +61,7 @@ function* faults(): Generator<Fault> {
 }
 
 function scrub(b: Bench, { log }: OpenedLog): void {
-  for (let ended = false; !ended && b.fatal.length === 0; ) {
+  for (let ended = false; !ended && b.fatal.length === 0;) {
     let isOver = false;
     log.scrub([], ({ passEnded }) => {
       ended = passEnded;

@@ -152,7 +152,7 @@ describe('trimming', () => {
   it('keeps a segment whose prepares were temporarily unreadable', () => {
     const { b, opened } = filled();
     b.disk.faults.readErrorChance = 1;
-    for (let passEnded = false; !passEnded; ) {
+    for (let passEnded = false; !passEnded;) {
       passEnded = b.clockwork.await<ScrubStep>((done) => opened.log.scrub([], done)).passEnded;
     }
     b.disk.faults.readErrorChance = 0;

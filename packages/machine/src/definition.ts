@@ -115,8 +115,7 @@ interface QueryWithoutContext<State> {
 
 /** A read-only function of the state. It may omit the input and the context. */
 export type MachineQuery<State> =
-  | ((state: State, input: never, context: QueryContext) => unknown)
-  | QueryWithoutContext<State>;
+  ((state: State, input: never, context: QueryContext) => unknown) | QueryWithoutContext<State>;
 
 /** The result of `defineMachine`. */
 export interface Machine<Name extends string, State, Commands extends CommandSchemas, Out, Reads, OldState = unknown> {

@@ -80,7 +80,7 @@ test('a write is logged with the search that ran ahead of it', () => {
     yield;
     spend(20, 4);
   }
-  for (const steps = meter.searching(1, search()); !steps.next().done; ) spend(100, 100);
+  for (const steps = meter.searching(1, search()); !steps.next().done;) spend(100, 100);
   meter.beginRequest('client', []);
   meter.beforeCommand(1);
   spend(15, 0);

@@ -90,7 +90,7 @@ test('changes of rows that predate a long default are sent in messages that fit 
   const reader = machine.watch(encodeChangeFilter({ tenantId: 1, table: 't' }));
   if (!reader.ok) throw new Error(reader.error.message);
   let seen = 0;
-  for (let place = { through: 0, taken: 0 }; place.through < old.position; ) {
+  for (let place = { through: 0, taken: 0 }; place.through < old.position;) {
     const found = reader.value.next(old, place);
     if (found.type !== 'changes') throw new Error(found.type);
     const body = found.body ?? new Uint8Array(0);

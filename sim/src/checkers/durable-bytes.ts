@@ -82,7 +82,7 @@ export function eachRecord(
   visit: (record: LogFileRecord) => void,
 ): void {
   if (!file.startsWith('segment-')) return;
-  for (let at = 0; at + frameBytes <= bytes.length; ) {
+  for (let at = 0; at + frameBytes <= bytes.length;) {
     if (u32(bytes, at + 4) !== recordMagic) return;
     const lengthBytes = u32(bytes, at + 24);
     const here = fileOf('segment', u32(bytes, at + 16)) === file && u32(bytes, at + 20) * blockBytes === offset + at;

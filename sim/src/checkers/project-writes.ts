@@ -133,7 +133,7 @@ export function predictSteps(tables: Tables, steps: readonly ProjectStep[], sett
 /** Deletes the rows that are due, earliest first. */
 export function predictExpiries(before: Tables, setting: Setting): Tables {
   const { timestamp } = setting;
-  for (let tables = before; ; ) {
+  for (let tables = before; ;) {
     const all = Object.entries(tables).flatMap(([table, rows]) =>
       rows.map((row) => ({ table, row, dueAt: row['$expiresAt'] ?? Number.POSITIVE_INFINITY })),
     );

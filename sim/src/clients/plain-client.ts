@@ -34,8 +34,7 @@ type RequestEnd =
   | { readonly type: 'not-applied' | 'unknown' };
 
 type AnswerEnd =
-  | { readonly type: 'answer'; readonly op: number; readonly body: Uint8Array }
-  | { readonly type: 'failed' };
+  { readonly type: 'answer'; readonly op: number; readonly body: Uint8Array } | { readonly type: 'failed' };
 
 interface PendingRequest {
   readonly number: number;

@@ -83,7 +83,7 @@ export class SimDiskFile {
   read(offset: number, length: number): Uint8Array {
     assert(offset >= 0 && offset + length <= this.size, 'a read stays within the file');
     const bytes = zeroedBytes(length);
-    for (let at = offset; at < offset + length; ) {
+    for (let at = offset; at < offset + length;) {
       const page = this.pages[Math.floor(at / pageBytes)] ?? null;
       const within = at % pageBytes;
       const count = Math.min(pageBytes - within, offset + length - at);
@@ -96,7 +96,7 @@ export class SimDiskFile {
   /** Whether a read at this offset would return exactly these bytes. */
   holds(offset: number, bytes: Uint8Array): boolean {
     if (offset < 0 || offset + bytes.length > this.size) return false;
-    for (let i = 0; i < bytes.length; ) {
+    for (let i = 0; i < bytes.length;) {
       const at = offset + i;
       const page = this.pages[Math.floor(at / pageBytes)] ?? null;
       const end = Math.min(bytes.length, i + pageBytes - (at % pageBytes));

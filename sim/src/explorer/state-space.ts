@@ -263,7 +263,7 @@ export class StateSpace {
    */
   private sendAtOnce(state: Uint32Array, changed: number): void {
     const { moves } = this;
-    for (let left = changed; left !== 0; ) {
+    for (let left = changed; left !== 0;) {
       const replica = 31 - Math.clz32(left);
       left &= ~(1 << replica);
       const local = state[replica] as number;

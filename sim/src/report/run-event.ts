@@ -3,8 +3,7 @@ import type { Power } from '../environment/machine.ts';
 
 /** A replica or client: one lane of the sequence diagram. */
 export type Party =
-  | { readonly type: 'replica'; readonly index: number }
-  | { readonly type: 'client'; readonly index: number };
+  { readonly type: 'replica'; readonly index: number } | { readonly type: 'client'; readonly index: number };
 
 /** Message categories, which the page uses for filters and colours. */
 export const messageFamilies = [

@@ -58,7 +58,7 @@ class FullDisks {
       primaryKey: ['id'],
     });
     this.must({ type: 'CreateIndex', ...target, index: 'by_kind', columns: ['kind'] });
-    for (let refusals = 0; refusals < refusalsInARow && this.isOn; ) refusals = this.insert() ? 0 : refusals + 1;
+    for (let refusals = 0; refusals < refusalsInARow && this.isOn;) refusals = this.insert() ? 0 : refusals + 1;
     const full = this.rowCount;
     harness.cluster.note('phase', `the disks are full at ${full} rows`);
     while (this.rowCount > full / 2 && this.isOn) this.change();

@@ -16,7 +16,7 @@ export async function recordIndexBuild(recorder: Recorder, directory: string): P
   await db.createTenant({ tenantId: indexed.tenantId, name: 'indexed' });
   for (const command of indexBuild) await db.exec(command);
   // The build cannot be paused, so this asks without a break until it has several runs.
-  for (let entries = 0; entries < indexedRows * 0.75; )
+  for (let entries = 0; entries < indexedRows * 0.75;)
     entries = Number((await db.query(indexProgress)).rows[0]?.['entries']);
   const [progress, checkpoint] = await db.exec([{ type: 'Query', query: indexProgress }, { type: 'Checkpoint' }]);
   expect(progress, 'the build was too quick; record again').toMatchObject({

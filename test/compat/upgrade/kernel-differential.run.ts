@@ -44,7 +44,7 @@ function compare(release: Released, way: Way, seed: number, length: number, seen
   const draw = new Draw(seed);
   let ours = decoded(current, bytesOf(current, start));
   let theirs = decoded(released, bytesOf(current, start));
-  for (let from = 0; from < entries.length; ) {
+  for (let from = 0; from < entries.length;) {
     const batch = entries.slice(from, (from += 1 + draw.below(8)));
     const [mine, other] = [current.applyBatch(ours, batch), released.applyBatch(theirs, batch)];
     [ours, theirs] = [mine.state, other.state];

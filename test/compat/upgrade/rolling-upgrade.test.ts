@@ -90,7 +90,7 @@ async function ids(): Promise<readonly unknown[]> {
   await using db = await connect({ endpoints: cluster.endpoints });
   const table = db.tenant(1).table('t');
   const found: unknown[] = [];
-  for (let cursor: string | null | undefined; cursor !== null; ) {
+  for (let cursor: string | null | undefined; cursor !== null;) {
     const page = await table.query({ select: ['id'], orderBy: ['id'], ...(cursor === undefined ? {} : { cursor }) });
     for (const { id } of page.rows) found.push(id);
     cursor = page.cursor ?? null;

@@ -41,7 +41,7 @@ async function until(condition) {
 }
 
 function spin(ms = Infinity) {
-  for (const endMs = performance.now() + ms; performance.now() < endMs; );
+  for (const endMs = performance.now() + ms; performance.now() < endMs;);
 }
 
 function recurse() {
@@ -123,7 +123,7 @@ const scenarios = {
         'done',
       );
       // These are overdue from their start, so the watchdog meets them on any line.
-      for (const endMs = performance.now() + 10; performance.now() < endMs; ) run(() => spin((round % 8) / 200), 0);
+      for (const endMs = performance.now() + 10; performance.now() < endMs;) run(() => spin((round % 8) / 200), 0);
     }
   },
   async lost() {

@@ -72,7 +72,7 @@ async function goLive(report: Report): Promise<Stage & { readonly ledger: Ledger
 /** Runs `work` at a fixed rate for the soak's duration. After a slow run, it does not make up for the missed ones. */
 async function repeat(everyMs: number, work: () => Promise<unknown>, delayMs = 0): Promise<void> {
   const startMs = performance.now();
-  for (let dueMs = delayMs; dueMs < durationMs; ) {
+  for (let dueMs = delayMs; dueMs < durationMs;) {
     await sleep(Math.max(0, startMs + dueMs - performance.now()));
     await work();
     const missed = Math.floor((performance.now() - startMs - dueMs) / everyMs);

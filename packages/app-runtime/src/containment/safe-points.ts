@@ -123,7 +123,7 @@ let isAtGate = false;
 /** Spins instead of sleeping, because an attempt that has used little CPU time would count as stalled. */
 function waitAtGate(): void {
   isAtGate = true;
-  for (const untilMs = nowMs() + gateWaitMsMax; nowMs() < untilMs; );
+  for (const untilMs = nowMs() + gateWaitMsMax; nowMs() < untilMs;);
   openGates();
 }
 

@@ -29,8 +29,7 @@ import type { RuntimeMetrics } from '../ports/metrics.ts';
  * What a node starts with: a module that it can reload, functions that the calling process has given it, or none.
  */
 export type FunctionSource =
-  | (StoppableFunctions & { readonly path: string })
-  | { readonly functions: Functions | undefined };
+  (StoppableFunctions & { readonly path: string }) | { readonly functions: Functions | undefined };
 
 /** A module to load on trial. If it has no `texts`, its files are read from disk. */
 export type ModuleToTry = Pick<Module, 'path'> & Partial<Pick<Module, 'texts'>>;

@@ -29,7 +29,7 @@ export interface WarmUpScheduleOptions {
 
 /** Waits until a warm-up is due and runs it. Yields the milliseconds to pause. */
 function* warmUpWhenBusy({ backupPosition, begin, logger }: WarmUpScheduleOptions): Generator<number, void> {
-  for (let commands = 0; commands < busy.commandsMin; ) {
+  for (let commands = 0; commands < busy.commandsMin;) {
     const before = backupPosition() ?? Number.POSITIVE_INFINITY;
     yield busy.checkMs;
     commands = (backupPosition() ?? 0) - before;

@@ -9,8 +9,7 @@ import { resolve as resolveLikeNode } from 'import-meta-resolve';
  * which Node.js loads once.
  */
 export type Target =
-  | { readonly candidates: readonly string[] }
-  | { readonly id: string; readonly load: () => Promise<object> };
+  { readonly candidates: readonly string[] } | { readonly id: string; readonly load: () => Promise<object> };
 
 /**
  * The node's own copies of the `kimberlite/*` entries. They serve a module that has no such package beside it, such as

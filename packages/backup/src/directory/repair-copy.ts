@@ -59,7 +59,7 @@ async function repair(inspect: InspectOptions, onFatal: (error: Error) => void):
   // Treat the slots above the head as unused, unless the next one is damaged and so may have held an acknowledged op.
   // Nothing after an empty slot can be restored.
   const unusedAbove = reader.headers.get(head + 1)?.state === 'bad' ? Infinity : head;
-  for (let hasEnded = false; !hasEnded; ) {
+  for (let hasEnded = false; !hasEnded;) {
     const step = await new Promise<ScrubStep>((done) => log.scrub(durable.checkpoints, done, () => unusedAbove));
     hasEnded = step.passEnded;
   }

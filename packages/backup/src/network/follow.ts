@@ -86,8 +86,7 @@ const isUnreadable = (error: unknown): error is CliFailure => isStoreProblem(err
 
 /** The result of taking a base backup. If a damaged log file caused the failure, `damaged` is that file. */
 type BaseOutcome =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly damaged?: LogFile | undefined; readonly retryMs?: number };
+  { readonly ok: true } | { readonly ok: false; readonly damaged?: LogFile | undefined; readonly retryMs?: number };
 
 function reportProblem({ metrics, onEvent }: Following, task: 'base' | 'verification', message: string): void {
   metrics.problems[task] = message;

@@ -17,7 +17,7 @@ const resignMsMax = 2000;
  * minutes.
  */
 export async function holdLease(writer: ArchiveWriter, spool: Spool, turn: Turn, signal: AbortSignal): Promise<never> {
-  for (let receipts = 0; ; ) {
+  for (let receipts = 0; ;) {
     while (writer.receipts === receipts) await sleep(pollMs, undefined, { signal });
     receipts = writer.receipts;
     await (await spool.writer(signal)).renew(signal).catch((error: unknown) => {

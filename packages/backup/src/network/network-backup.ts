@@ -199,7 +199,7 @@ export async function archiveInTurns(options: Requested<FollowOptions> & TurnOpt
   const stopListening = onInterrupt(() => interrupt.abort());
   try {
     await replacement.during(async () => {
-      for (let setback: Setback | null = null; !signal.aborted; ) setback = await takeTurn(setback);
+      for (let setback: Setback | null = null; !signal.aborted;) setback = await takeTurn(setback);
     });
   } catch (error) {
     if (!signal.aborted || (error as Error).name !== 'AbortError') throw error;

@@ -103,7 +103,7 @@ function get(s3: Bucket, name: string, start: number | null, signal: AbortSignal
 
 async function* read(s3: Bucket, name: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const buffer = new PartBuffer(partBytes);
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const part = await get(s3, name, offset, signal, buffer);
     if (part === null) throw new UnreadableObject(name, 'ENOENT');
     // Yield copies, because a reader may keep them.
@@ -123,7 +123,7 @@ export async function* partsOf(
   const size = partBytes * Math.max(1, Math.ceil(bytesAbout / partsPlanned / partBytes));
   const part = new PartBuffer(size);
   for await (const chunk of content) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (part.length === size) {
         yield { bytes: part.bytes, isLast: false };
         part.clear();
@@ -206,7 +206,7 @@ async function* list(
 
 async function abortWrites(s3: Bucket, matches: (name: string) => boolean, signal: AbortSignal): Promise<void> {
   const { client, request, bucket, prefix } = s3;
-  for (let markers = {}; ; ) {
+  for (let markers = {}; ;) {
     const command = new ListMultipartUploadsCommand({ Bucket: bucket, Prefix: prefix, ...markers });
     const page = await request(signal, 0, (options) => client.send(command, options));
     for (const { Key = '', UploadId } of page.Uploads ?? []) {

@@ -42,8 +42,7 @@ interface RevokeFlags extends ClusterOptions {
 
 /** `expiresAt` is in microseconds since 1970. */
 type Revocation =
-  | { readonly tokenId: string; readonly expiresAt?: number }
-  | { readonly subject: string; readonly forTenant?: number };
+  { readonly tokenId: string; readonly expiresAt?: number } | { readonly subject: string; readonly forTenant?: number };
 
 const example = {
   create: [

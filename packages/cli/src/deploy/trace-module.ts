@@ -74,7 +74,7 @@ export async function traceModule(
   };
   // Parse each file separately. If esbuild linked them, it would refuse some imports that a node's module loader
   // accepts.
-  for (let next = [entry]; next.length > 0; ) {
+  for (let next = [entry]; next.length > 0;) {
     const entryPoints = next.map((path, i) => ({ in: path, out: String(i) }));
     await bundle({ entryPoints, format: 'esm', jsx: 'automatic', plugins: [{ name: 'trace', setup }] });
     for (const path of next) files.add(path);

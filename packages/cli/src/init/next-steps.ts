@@ -51,8 +51,7 @@ const migrationLines = [
  * supplied the cluster id, which may be that of an existing cluster.
  */
 export type ClusterData =
-  | { readonly type: 'none' | 'may-exist' }
-  | { readonly type: 'restored'; readonly dataLines: readonly string[] };
+  { readonly type: 'none' | 'may-exist' } | { readonly type: 'restored'; readonly dataLines: readonly string[] };
 
 /** What `init` and `restore --hosts` print. */
 export function nextSteps(plan: ClusterPlan, directory: string, data: ClusterData): readonly string[] {

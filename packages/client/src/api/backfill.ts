@@ -108,7 +108,7 @@ export class Backfill {
   private async fillRange(range: Where, start: Key | null, last: Key, progress?: Progress): Promise<void> {
     const { primaryKey } = this.table;
     let passed = start;
-    for (let conflicts = 0; ; ) {
+    for (let conflicts = 0; ;) {
       const where = { and: [range, this.selection, passed === null ? {} : after(primaryKey, passed)] };
       const { rows, cursor } = await this.read({ where, select: ['*', '$version'], limit: this.batchRows });
       const end = cursor === undefined ? last : keyIn(primaryKey, rows.at(-1) as Row);

@@ -61,7 +61,7 @@ export async function* keyWindows(
 ): AsyncGenerator<KeyWindow> {
   const deepest = primaryKey.length - 1;
   let passed = start;
-  for (let level = passed === null ? 0 : deepest; level >= 0; ) {
+  for (let level = passed === null ? 0 : deepest; level >= 0;) {
     const where = passed === null ? {} : greaterAt(primaryKey, passed, level);
     const { rows, cursor } = await read({ where, select: primaryKey, limit: windowRowsMax });
     level = cursor === undefined ? level - 1 : deepest;

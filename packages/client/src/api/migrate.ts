@@ -101,7 +101,7 @@ export async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
   const read = (table: string): Promise<Row[]> => readAll(migrating, table);
   const stageOf = (log: readonly Entry[]): string =>
     fingerprintOf(log.map(({ name, state, claim }) => [name, state, claim]));
-  for (let before: string | undefined; ; ) {
+  for (let before: string | undefined; ;) {
     const [tables, indexes, projections] = await Promise.all([read('$tables'), read('$indexes'), read('$projections')]);
     // Read the replaced settings after `tables`, so that they include every change that `tables` shows.
     const replaced = await readReplaced(migrating);

@@ -45,7 +45,7 @@ const execute = ({ database }: Migrating, command: CommandInput, options: WriteO
 /** Returns the entry once it has ended or has not changed for a while. */
 async function untilStalled(migrating: Migrating, key: EntryKey): Promise<Entry | undefined> {
   let entry = await readEntry(migrating, key);
-  for (let quietMs = 0; entry?.state === 'started' && quietMs < stalledMs; ) {
+  for (let quietMs = 0; entry?.state === 'started' && quietMs < stalledMs;) {
     await sleep(pollMs, migrating.call.signal);
     const next = await readEntry(migrating, key);
     quietMs = next?.$version === entry.$version ? quietMs + pollMs : 0;

@@ -101,8 +101,7 @@ export interface TransactionResult extends WriteResult {
 
 /** The result of one command in a list passed to `Database.exec`. Check `ok` first. */
 export type ExecResult =
-  | ({ readonly ok: true } & WriteResult)
-  | { readonly ok: false; readonly error: KimberliteError };
+  ({ readonly ok: true } & WriteResult) | { readonly ok: false; readonly error: KimberliteError };
 
 /** One page of query results. */
 export interface QueryResult<R = Row> {

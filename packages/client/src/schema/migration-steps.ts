@@ -11,13 +11,7 @@ import type { ColumnDefinition, TableDefinition } from './define-table.ts';
  * but only one of its results is stored.
  */
 export type BackfillValue =
-  | ((row: Readonly<Record<string, unknown>>) => unknown)
-  | string
-  | number
-  | bigint
-  | boolean
-  | object
-  | null;
+  ((row: Readonly<Record<string, unknown>>) => unknown) | string | number | bigint | boolean | object | null;
 
 /**
  * A change that `Tenant.migrate` makes once. It has a `name`, a `table` and exactly one action. It names columns as

@@ -30,11 +30,7 @@ export interface RelationTest<D extends TableDefinition> {
 }
 
 type OwnNames<D extends TableDefinition> =
-  | Names<D>
-  | JsonPath<NamesOfType<D['columns'], 'json'>>
-  | 'and'
-  | 'or'
-  | 'not';
+  Names<D> | JsonPath<NamesOfType<D['columns'], 'json'>> | 'and' | 'or' | 'not';
 
 /**
  * Paths into the json columns of related tables. They follow only one reference, because the compiler compares each
@@ -80,9 +76,7 @@ export type GuardOf<D extends TableDefinition> = {
 
 type CountOf<D, N = RelationPaths<D>> = N extends string ? RelatedCount<N, WhereOf<TableAt<D, N>>> : never;
 type Operand<D extends TableDefinition> =
-  | Exclude<OwnNames<D>, 'and' | 'or' | 'not'>
-  | Paths<D, TypeName>
-  | RelatedJsonPath<D>;
+  Exclude<OwnNames<D>, 'and' | 'or' | 'not'> | Paths<D, TypeName> | RelatedJsonPath<D>;
 
 /**
  * A value that is computed from a row of a typed table. A string names a column or a path. {@link Operands} lists the
@@ -90,12 +84,7 @@ type Operand<D extends TableDefinition> =
  * @typeParam Other The names of other computed columns.
  */
 export type ExpressionOf<D extends TableDefinition, Other = never> =
-  | Operand<D>
-  | Other
-  | Constant
-  | Date
-  | CountOf<D>
-  | Operation<Operand<D> | Other, CountOf<D>, Date>;
+  Operand<D> | Other | Constant | Date | CountOf<D> | Operation<Operand<D> | Other, CountOf<D>, Date>;
 
 /**
  * The `where` of a query with the computed columns `C` and the `with` `W`. A relation that `W` counts takes either a
@@ -126,8 +115,7 @@ export interface TimeGroupOf<Name> extends Omit<TimeGroup, 'column'> {
 
 /** What `groupBy` may list. */
 export type Grouping<D extends TableDefinition> =
-  | Sortable<D>
-  | TimeGroupOf<string extends Names<D> ? string : OfType<D, 'timestamp'>>;
+  Sortable<D> | TimeGroupOf<string extends Names<D> ? string : OfType<D, 'timestamp'>>;
 
 /** Maps result column names to aggregates of a typed table. */
 export type AggregatesOf<D extends TableDefinition> = Readonly<
@@ -198,14 +186,11 @@ export type SelectNames<D extends TableDefinition, G = never, A = None> = [G | k
 
 /** What `select` may name in a query with the computed columns `C` and the `with` `W`. */
 export type SelectIn<D extends TableDefinition, C, W, G, A> =
-  | SelectNames<Computing<D, C>, G, A>
-  | SelectNames<Computing<D, C, W>, G, A>
-  | '*';
+  SelectNames<Computing<D, C>, G, A> | SelectNames<Computing<D, C, W>, G, A> | '*';
 
 /** What `orderBy` may name in a query with the computed columns `C` and the `with` `W`. */
 export type OrderIn<D extends TableDefinition, C, W, G, A> =
-  | OrderNames<Computing<D, C>, G, A>
-  | OrderNames<Computing<D, C, W>, G, A>;
+  OrderNames<Computing<D, C>, G, A> | OrderNames<Computing<D, C, W>, G, A>;
 
 type ComputedIn<Q> = 'computed' extends keyof Q ? NonNullable<Q['computed']> : None;
 

@@ -77,7 +77,7 @@ async function createEvents(db: Database): Promise<Table> {
 async function fillAll(stage: RiggedStage, events: Table): Promise<number> {
   const rowAt = (id: number) => ({ id, kind: id % kinds.all, text });
   let rows = 0;
-  for (let refusals = 0; refusals < refusalsInARow; ) {
+  for (let refusals = 0; refusals < refusalsInARow;) {
     const batch = Array.from({ length: rowsPerInsert }, (_, i) => rowAt(rows + i));
     const isInserted = await unlessFull(events.insertMany(batch, patient));
     rows += isInserted ? rowsPerInsert : 0;
@@ -91,7 +91,7 @@ async function fillAll(stage: RiggedStage, events: Table): Promise<number> {
 async function deleteScattered(events: Table): Promise<number> {
   let deleted = 0;
   for (let kind = 0; kind < kinds.deleted; kind++) {
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const result = await events.deleteWhere({ kind }, patient);
       deleted += result.count;
       more = result.more;

@@ -60,7 +60,7 @@ export class WorkWatch {
     const dueByUs = this.nowUs + soonUs;
     let owed = this.ledger.unfinished(dueByUs);
     if (owed > 0) onWait?.(owed);
-    for (let changedAtMs = performance.now(); ; ) {
+    for (let changedAtMs = performance.now(); ;) {
       const following = this.ledger.unfinished(this.nowUs + soonUs, { withRepeating: false });
       if (owed + following === 0 || performance.now() - changedAtMs > (owed > 0 ? stuckMs : chainsMsMax)) break;
       await sleep(pollMs);
@@ -85,7 +85,7 @@ export class WorkWatch {
   }
 
   private async keepPolling(): Promise<void> {
-    for (const { signal } = this.stopped; !signal.aborted; ) {
+    for (const { signal } = this.stopped; !signal.aborted;) {
       const beganMs = performance.now();
       // Ignore a failed poll, because the drill's fault can outlast a query's timeout.
       await this.poll().catch(() => {});

@@ -503,7 +503,7 @@ export class Watches<State> {
     this.reviewedPosition = first === null ? null : this.options.feed.position(first);
     for (const [connection, watcher] of [...this.byConnection]) {
       const watches = [...watcher.watches.values()];
-      for (let next = 0; next < watches.length; ) {
+      for (let next = 0; next < watches.length;) {
         const state = this.options.state();
         if (state === null || this.isCongested(connection)) {
           this.reviewedPosition = null;

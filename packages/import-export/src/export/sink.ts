@@ -120,7 +120,7 @@ export function fileSink(file: string, resume: boolean): Sink {
     progress,
     write: (lines) => {
       const text = Buffer.from(lines);
-      for (let done = 0; done < text.length; ) done += writeSync(handle, text, done, text.length - done, bytes + done);
+      for (let done = 0; done < text.length;) done += writeSync(handle, text, done, text.length - done, bytes + done);
       bytes += text.length;
       return bytes;
     },

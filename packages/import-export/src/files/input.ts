@@ -63,7 +63,7 @@ async function inputOf(handle: FileHandle, path: string | null): Promise<Input> 
   const { size } = await handle.stat();
   let taken = 0;
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    for (let position = 0; position < size; ) {
+    for (let position = 0; position < size;) {
       const buffer = Buffer.allocUnsafe(Math.min(chunkBytes, size - position));
       const { bytesRead } = await handle.read(buffer, 0, buffer.length, position);
       if (bytesRead === 0) throw fail('FileChanged', `${path} became shorter while it was read.`);

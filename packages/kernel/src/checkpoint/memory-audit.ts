@@ -35,9 +35,7 @@ import type { Page } from '../storage/pages/page.ts';
 // are checked in one snapshot. Data that is only on disk is left to the disk scrubber.
 
 export type AuditStep =
-  | { readonly type: 'more' }
-  | { readonly type: 'whole' }
-  | { readonly type: 'damaged'; readonly where: string };
+  { readonly type: 'more' } | { readonly type: 'whole' } | { readonly type: 'damaged'; readonly where: string };
 
 /** Returns a description of the damage, or null. Yields when a slice is full. */
 type Audit = Generator<undefined, string | null>;

@@ -21,7 +21,7 @@ const stepPattern = /\.([^.[\]]+)|\[(\d{1,9})\]|\[("(?:[ !#-[\]-\uffff]|\\["\\/b
 
 function parseSteps(text: string, from: number): Step[] | undefined {
   const steps: Step[] = [];
-  for (stepPattern.lastIndex = from; stepPattern.lastIndex < text.length; ) {
+  for (stepPattern.lastIndex = from; stepPattern.lastIndex < text.length;) {
     const match = stepPattern.exec(text);
     if (match === null) return undefined;
     const [, name, index, quoted] = match;

@@ -103,7 +103,7 @@ export class Matcher {
   }
 
   private isListed({ place, values }: OneOf): boolean {
-    for (let low = 0, high = values.length; low < high; ) {
+    for (let low = 0, high = values.length; low < high;) {
       const middle = (low + high) >> 1;
       const order = this.cells.compare(place, values[middle] as Comparable);
       if (order === 0) return true;

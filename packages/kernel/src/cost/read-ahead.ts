@@ -69,7 +69,7 @@ function announceRows(
 
 function announceChanges(state: KernelState, tenantId: number, { memory, from, to }: MutationChanges): void {
   const tables: (TableState | undefined)[] = [];
-  for (const entry = new MutationReader(memory, from, to); entry.next(); ) {
+  for (const entry = new MutationReader(memory, from, to); entry.next();) {
     if (entry.tableIndex === tables.length) tables.push(state.tables.get(namedKey(tenantId, entry.table)));
     const table = tables[entry.tableIndex];
     if (table === undefined || entry.kind === entryKinds.counter) continue;

@@ -35,7 +35,7 @@ function nextEntries({ maps, merged }: IndexRuns, countMax: number, keyBytesMax:
     if (head !== null) heads.push(head);
   }
   const entries: RecordAt[] = [];
-  for (let keyBytes = 0; heads.first !== undefined && entries.length < countMax && keyBytes < keyBytesMax; ) {
+  for (let keyBytes = 0; heads.first !== undefined && entries.length < countMax && keyBytes < keyBytesMax;) {
     const { data, at, cursor } = heads.first;
     entries.push(heads.first);
     keyBytes += keyLengthAt(data, at);

@@ -88,7 +88,7 @@ function changeSteps(
   { memory, from, to }: MutationChanges,
 ): Step[] {
   const steps: Step[] = [];
-  for (const reader = new MutationReader(memory, from, to); reader.next(); ) {
+  for (const reader = new MutationReader(memory, from, to); reader.next();) {
     const { kind, keyAt, value, head, tail, expiresAt, bytesAt, at } = reader;
     if (kind === entryKinds.counter) continue;
     const key = reader.readKey();

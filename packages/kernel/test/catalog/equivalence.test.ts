@@ -51,7 +51,7 @@ class Comparison {
 
   run(entries: readonly CommittedCommand[]): this {
     const { draw, replica } = this;
-    for (const rest = [...entries]; rest.length > 0; ) {
+    for (const rest = [...entries]; rest.length > 0;) {
       const next = rest.splice(0, 1 + draw.below(3));
       const [expected, actual] = [applyAll(this.plain, next), this.withFailures(() => applyAll(replica.state, next))];
       expect(actual.seen).toEqual(expected.seen);

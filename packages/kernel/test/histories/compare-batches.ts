@@ -23,7 +23,7 @@ export function restored(state: KernelState): KernelState {
 
 function inBatches(draw: Draw, { start, entries }: History): KernelState {
   let state = start;
-  for (let from = 0; from < entries.length; ) {
+  for (let from = 0; from < entries.length;) {
     const to = from + 1 + draw.below(12);
     state = applyBatch(state, entries.slice(from, to)).state;
     if (draw.chance(0.2)) state = restored(state);

@@ -36,7 +36,7 @@ export function compareHeld(draw: Draw, { start, entries }: History): void {
   const held: KernelState[] = [];
   const written: Written[] = [];
   state = start;
-  for (let from = 0; from < entries.length; ) {
+  for (let from = 0; from < entries.length;) {
     const to = from + 1 + draw.below(12);
     held.push(state);
     if (draw.chance(0.2)) written.push({ position: state.position, chunks: encodeChunks(state), parts: [] });

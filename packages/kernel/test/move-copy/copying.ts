@@ -119,7 +119,7 @@ const text = (value: unknown) =>
 
 function watched({ state }: Side, through: number) {
   const [reading, changes] = [new ChangeReading({ tenantId: 1, table: null }), []];
-  for (let place = { through, taken: 0 }; place.through < state.position; ) {
+  for (let place = { through, taken: 0 }; place.through < state.position;) {
     const read = reading.next(state, place);
     if (read.type !== 'changes') return read.type;
     changes.push(...read.changes);

@@ -47,7 +47,7 @@ test("a move leaves other tenants' revocations behind, and applies the rest only
 test('no part or cursor names a subject, and a pass survives the renewal of its next entry', () => {
   const subjects = ['a', 'b', 'c', 'd'].map((name) => `${name}@example.com`);
   const copying = new Copying(sourceWith(...subjects));
-  for (let isCurrent = false; !isCurrent; ) {
+  for (let isCurrent = false; !isCurrent;) {
     const read = copying.next(1);
     const sent = Buffer.concat([read.part, Buffer.from(read.cursor, 'hex')]);
     expect(sent.includes('example.com')).toBe(false);

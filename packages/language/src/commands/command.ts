@@ -410,14 +410,7 @@ export interface Cancel extends Idempotent {
 
 /** The commands that a transaction may hold. */
 export type TransactionPart<F = Row> =
-  | WriteCommand<F>
-  | Publish<F>
-  | Send<F>
-  | Schedule<F>
-  | Cancel
-  | ActionCommand
-  | RetryTimer
-  | SignOut;
+  WriteCommand<F> | Publish<F> | Send<F> | Schedule<F> | Cancel | ActionCommand | RetryTimer | SignOut;
 
 /** Conditions on one row. All must hold before the transaction runs. */
 export interface Precondition<F = Row> {

@@ -20,8 +20,7 @@ export interface StoredRejection {
  * its message is already replicated state.
  */
 export type StoredOutcome =
-  | Outcome
-  | { readonly ok: false; readonly error: StoredRejection; readonly position: number };
+  Outcome | { readonly ok: false; readonly error: StoredRejection; readonly position: number };
 
 type Build<Args extends readonly unknown[]> = (...args: Args) => KernelError;
 

@@ -159,7 +159,7 @@ export interface ChangedRows {
 /** Summarises a run for tools that show the log. */
 export function changedRows({ memory, from, to }: MutationChanges): ChangedRows[] {
   const counts: ChangedRows[] = [];
-  for (const entry = new MutationReader(memory, from, to); entry.next(); ) {
+  for (const entry = new MutationReader(memory, from, to); entry.next();) {
     if (entry.kind === entryKinds.counter || entry.table === messagesTable) continue;
     const count = (counts[entry.tableIndex] ??= { table: entry.table, written: 0, deleted: 0 });
     count[entry.kind === entryKinds.put ? 'written' : 'deleted'] += 1;

@@ -90,7 +90,7 @@ export function listPack(file: Uint8Array, hasher: Hasher): PackedSegment[] | nu
   if (indexBytes === null || !isPackIndex(file.subarray(-indexBytes), file.length, hasher)) return null;
   const reader = new FixedReader(file, file.length - indexBytes);
   const segments: PackedSegment[] = [];
-  for (let end = 0; reader.remaining > packTrailerBytes; ) {
+  for (let end = 0; reader.remaining > packTrailerBytes;) {
     const [name, offset] = [reader.hex128() as Checksum, end + packFrameBytes];
     end = reader.u32();
     segments.push({ name, offset, lengthBytes: end - offset });

@@ -66,8 +66,7 @@ export interface Trim {
 export const nothingTrimmed: Trim = { op: 1, segment: 1 };
 
 export type SuperblockCopy =
-  | { readonly state: 'intact'; readonly superblock: Superblock }
-  | { readonly state: 'bad'; readonly reason: string };
+  { readonly state: 'intact'; readonly superblock: Superblock } | { readonly state: 'bad'; readonly reason: string };
 
 function encodeSuperblockCopy(
   superblock: Superblock,

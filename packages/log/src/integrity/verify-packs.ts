@@ -66,7 +66,7 @@ function* checkPacks(files: PackFiles): Job<PackProblem[]> {
   yield* files.refresh();
   for (const pack of files.packs.values()) {
     let isRemoved = false;
-    for (let entry = 0; entry < pack.count && !isRemoved; ) {
+    for (let entry = 0; entry < pack.count && !isRemoved;) {
       entry = yield* checkPack(files, pack, entry, windowBytes);
       isRemoved = pack.isDamaged && (yield* isGone(files.disk, pack.file));
     }

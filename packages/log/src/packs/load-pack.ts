@@ -59,7 +59,7 @@ export function* readIndex({ disk, hasher }: PackOptions, file: string, sizeByte
  */
 function* rebuildIndex({ disk, hasher }: PackOptions, file: string, sizeBytes: number): Job<Uint8Array> {
   const entries: PackEntry[] = [];
-  for (let at = 0; at < Math.min(sizeBytes, packBytesMax); ) {
+  for (let at = 0; at < Math.min(sizeBytes, packBytesMax);) {
     const from = at - (at % blockBytes);
     const lengthBytes = Math.min(scanBytes + packRecordBytesMax, sizeBytes - from);
     const window = yield* call<Uint8Array>((done) => readTolerant(disk, file, from, lengthBytes, done));

@@ -68,7 +68,7 @@ export async function* readLogs(
   const messages = on(socket, 'message', { signal, close: ['close'] });
   try {
     await once(socket, 'open', { signal });
-    for (let cursor = from; ; ) {
+    for (let cursor = from; ;) {
       socket.send(JSON.stringify(cursor));
       const late = setTimeout(() => socket.terminate(), actionTimeoutMs);
       const message = await messages.next().finally(() => clearTimeout(late));

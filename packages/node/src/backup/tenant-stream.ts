@@ -46,7 +46,7 @@ export async function streamTenant(
   stream: FrameStream,
   request: PartsRequest,
 ): Promise<Refusal | null> {
-  for (let { cursor } = request; stream.isOpen; ) {
+  for (let { cursor } = request; stream.isOpen;) {
     const startMs = performance.now();
     const read = nextPart(host, { ...request, cursor });
     if (!read.ok) return read.error;

@@ -235,7 +235,7 @@ const isNumberByte = (byte: number): boolean =>
 export function* exceedsCompactly(json: Uint8Array, bytesMax: number): Steps<boolean> {
   if (json.length <= bytesMax) return false;
   let [bytes, isInText, isInNumber] = [0, false, false];
-  for (let at = 0; at < json.length; ) {
+  for (let at = 0; at < json.length;) {
     for (const until = Math.min(json.length, at + scanBytes); at < until; at++) {
       const byte = json[at] as number;
       const wasInNumber = isInNumber;

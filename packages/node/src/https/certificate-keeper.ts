@@ -19,8 +19,7 @@ export interface CertificateKeeperOptions extends SharedRecordsOptions, Pick<Ord
 }
 
 export type RenewAnswer =
-  | { readonly ok: true }
-  | { readonly ok: false; readonly reason: string; readonly again: boolean };
+  { readonly ok: true } | { readonly ok: false; readonly reason: string; readonly again: boolean };
 
 const tickMs = 500;
 /**

@@ -302,7 +302,7 @@ class FileDiskImpl implements FileDisk {
   readNow(file: string, offset: number, into: Uint8Array): Result<void, DiskError> {
     try {
       const fd = this.readers.get(file);
-      for (let at = 0; at < into.length; ) {
+      for (let at = 0; at < into.length;) {
         const count = fs.readSync(fd, into, at, into.length - at, offset + at);
         if (count === 0) return this.fail('short', file, `ends before ${offset + into.length}`);
         at += count;

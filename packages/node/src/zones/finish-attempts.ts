@@ -12,7 +12,7 @@ export async function finishAttempts({ actions }: Host<unknown>, logger: Logger,
   const resume = actions.pause();
   if (actions.unfinished === 0 || graceMs === 0) return resume;
   logger.write('info', 'waiting for started actions to finish', { attempts: actions.unfinished });
-  for (const untilMs = performance.now() + graceMs; actions.unfinished > 0 && performance.now() < untilMs; )
+  for (const untilMs = performance.now() + graceMs; actions.unfinished > 0 && performance.now() < untilMs;)
     await sleep(pollMs);
   if (actions.unfinished > 0)
     logger.write('warn', 'started actions did not finish in time, and will run again', {

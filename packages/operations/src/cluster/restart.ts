@@ -194,7 +194,7 @@ function stoppedAt(error: unknown, done: readonly string[], left: readonly Membe
 
 async function restartInTurn(session: Session, options: RestartOptions, due: MemberState[]): Promise<string[]> {
   const [steps, done] = [[], []] as [string[], string[]];
-  for (let left = due; ; ) {
+  for (let left = due; ;) {
     // Choose each host by a fresh status, because the primary may have changed.
     session.observation = { ...session.observation, status: await session.status() };
     const [member, ...rest] = inRollingOrder(session.observation, left);

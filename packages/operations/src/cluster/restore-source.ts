@@ -71,7 +71,7 @@ export function lineOf(archives: readonly KnownArchive[], clusterId: string): re
   const predecessors = archives.filter(({ replaced }) => replaced?.by === clusterId);
   const fallback =
     predecessors.length > 0 ? chooseArchive(predecessors, undefined) : archives.length === 1 && archives[0];
-  for (let next = of(clusterId) ?? fallback; next && !line.includes(next); ) {
+  for (let next = of(clusterId) ?? fallback; next && !line.includes(next);) {
     line.push(next);
     next = ranOn(next) ? undefined : of(next.replaced?.by);
   }

@@ -40,8 +40,7 @@ export function marzullo(
  * `unknown`: no majority agrees yet.
  */
 export type ClockVerdict =
-  | { readonly type: 'agreed'; readonly interval: Interval }
-  | { readonly type: 'outvoted' | 'unknown' };
+  { readonly type: 'agreed'; readonly interval: Interval } | { readonly type: 'outvoted' | 'unknown' };
 
 const around = (offsetUs: number, errorUs: number): Interval => ({
   lowUs: offsetUs - errorUs,

@@ -4,8 +4,7 @@ import { reportsOf } from './reports.ts';
 import { noReports, type PeerReports } from './state.ts';
 
 export type Verdict =
-  | { readonly type: 'agreed' | 'open' | 'split' }
-  | { readonly type: 'against'; readonly majority: string };
+  { readonly type: 'agreed' | 'open' | 'split' } | { readonly type: 'against'; readonly majority: string };
 
 /** Compares `own` with each voter's hash for one op, null if unreported. A standby checks itself but is not counted. */
 export function verdictOn(said: readonly (string | null)[], own: string, majority: number): Verdict {

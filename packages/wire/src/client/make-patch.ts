@@ -51,7 +51,7 @@ export function makePatch(previous: Uint8Array, next: Uint8Array, bytesMax: numb
   /** The parts hold `next` up to here. */
   let done = 0;
   let hash = hashAt(next, 0);
-  for (let at = 0; at + blockBytes <= next.length && at - done <= freeBytes + 2 * blockBytes; ) {
+  for (let at = 0; at + blockBytes <= next.length && at - done <= freeBytes + 2 * blockBytes;) {
     const found = (blockEnds[slotOf(hash, shift)] as number) - blockBytes;
     const end = found < 0 ? at : at + equalLength(previous, found, next, at);
     if (end < Math.max(at, done) + blockBytes) {

@@ -80,7 +80,7 @@ export function outcomesOfCodes(fields: readonly unknown[]): readonly Outcome[] 
   if (fields.length !== 4 || !isNatural(first) || !isNatural(op) || !isNatural(timestamp)) return null;
   if (!(results instanceof Uint8Array)) return null;
   const outcomes: Outcome[] = [];
-  for (let at = 0; at < results.length; ) {
+  for (let at = 0; at < results.length;) {
     const position = first + outcomes.length;
     const code = results[at++] as number;
     if (code > transaction || outcomes.length === commandsPerRequestMax) return null;

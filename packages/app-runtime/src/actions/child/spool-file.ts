@@ -27,7 +27,7 @@ export class SpoolFile {
   append(chunks: readonly Uint8Array[]): void {
     let end = this.bytes;
     for (const chunk of chunks) {
-      for (let at = 0; at < chunk.length; ) at += writeSync(this.descriptor, chunk, at, chunk.length - at, end + at);
+      for (let at = 0; at < chunk.length;) at += writeSync(this.descriptor, chunk, at, chunk.length - at, end + at);
       end += chunk.length;
     }
     this.bytes = end;

@@ -118,7 +118,7 @@ export class Channel<Sent extends Message, Received extends Message> {
   }
 
   private readFrames(bytes: Buffer, from: number): void {
-    for (let at = from; at < bytes.length && !this.pipe.destroyed; ) {
+    for (let at = from; at < bytes.length && !this.pipe.destroyed;) {
       const end = at + frameBytesAt(bytes, at);
       if (end > bytes.length) {
         this.unread.push(bytes.subarray(at));

@@ -83,7 +83,7 @@ export class Accounts {
 
   /** Repeats a request that had no effect, and throws for a refusal. */
   private async request(path: string, json?: unknown): Promise<unknown> {
-    for (const deadline = performance.now() + retryMsMax; ; ) {
+    for (const deadline = performance.now() + retryMsMax; ;) {
       try {
         return this.accept(path, await this.send(path, json));
       } catch (error) {

@@ -66,7 +66,7 @@ export class FollowedQuery {
 
   /** Waits for the live query's result. Returns a copy, because the workload's step may sort or change it. */
   async value(): Promise<unknown> {
-    for (const startedAt = this.drill.now(); !this.isClosed && this.drill.now() - startedAt < resultMsMax; ) {
+    for (const startedAt = this.drill.now(); !this.isClosed && this.drill.now() - startedAt < resultMsMax;) {
       // Waiting first lets results arrive while a step polls.
       await sleep(2);
       const { status, value, error } = this.source.live.getSnapshot();

@@ -52,7 +52,7 @@ const isSame = (x: Digest, y: Digest): boolean => x.a === y.a && x.b === y.b && 
  * application has its own table with the log's name.
  */
 function* loggedTables(log: TableState): Generator<string> {
-  for (let at = log.rows.ascend(); at.key !== undefined; ) {
+  for (let at = log.rows.ascend(); at.key !== undefined;) {
     const table = String(showRow(log.columns, at.value)['table']);
     const prefix = keyPart('text', false, table);
     if (!at.key.startsWith(prefix)) return;

@@ -156,7 +156,7 @@ function checkOf({ kind, entity }: Entry): CheckRecord {
 function* findFirstExpiry(table: TableState, cache: PageCache): SegmentSteps<number | null> {
   const { expiries } = table;
   if (expiries.size === 0) return null;
-  for (let seen = expiries.loggedWrites; !expiries.catchUp(expiries.loggedWrites - seen + catchUpRecordsMin); ) {
+  for (let seen = expiries.loggedWrites; !expiries.catchUp(expiries.loggedWrites - seen + catchUpRecordsMin);) {
     seen = expiries.loggedWrites;
     yield null;
   }

@@ -103,7 +103,7 @@ export class Cascade {
 
   private changeChildren(queue: Removed[], parent: Removed, childKey: string, reference: StoredReference): Failure {
     const { draft } = this;
-    for (let found: Child | undefined; ; ) {
+    for (let found: Child | undefined; ;) {
       const child = linkedTable(draft, childKey);
       found = firstChild(draft, child, reference, parent.parts, found);
       if (found === undefined) return undefined;

@@ -40,7 +40,7 @@ function minuteOf(timeUs: number | bigint): number {
 function changesUpTo({ offsetChanges: changes }: LocalTime, minute: number): number {
   if (changes === undefined) return 0;
   let low = 0;
-  for (let high = changes.length / 2; low < high; ) {
+  for (let high = changes.length / 2; low < high;) {
     const middle = (low + high) >> 1;
     if ((changes[2 * middle] as number) <= minute) low = middle + 1;
     else high = middle;

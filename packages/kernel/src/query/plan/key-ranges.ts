@@ -59,7 +59,7 @@ function complement(intervals: readonly Interval[]): Interval[] {
 function intersection(a: Values, b: Values): Values {
   if (a === anything || b === anything) return a === anything ? b : a;
   const shared: Interval[] = [];
-  for (let i = 0, j = 0; i < a.length && j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length && j < b.length;) {
     const x = a[i] as Interval;
     const y = b[j] as Interval;
     const low = x.low > y.low ? x.low : y.low;

@@ -67,7 +67,7 @@ export class IndexedRows {
   private startBatch(tree: PageTree, cursor: PageCursor, count: number): void {
     const memory = cursor.memory as Memory;
     const keys: string[] = [];
-    for (let { at } = cursor; keys.length < count && at >= 0 && !this.end.excludes(memory.data, at); ) {
+    for (let { at } = cursor; keys.length < count && at >= 0 && !this.end.excludes(memory.data, at);) {
       keys.push(readRowKey(memory, at));
       at = cursor.peek(keys.length);
     }

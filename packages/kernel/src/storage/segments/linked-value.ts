@@ -46,7 +46,7 @@ export function readLinked(first: Checksum, read: (name: Checksum) => Uint8Array
   let branches: Checksum[] = [];
   let leaves: Checksum[] = [];
   const pieces: Uint8Array[] = [];
-  for (let name: Checksum | undefined = first; name !== undefined; ) {
+  for (let name: Checksum | undefined = first; name !== undefined;) {
     const bytes = read(name);
     const links = decodeLinks(bytes);
     if (links === null) throw new SegmentUnavailable(name, 'lost');

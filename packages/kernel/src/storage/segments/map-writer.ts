@@ -95,7 +95,7 @@ export class MapWriter {
   private *isUnchanged(low: string, high: string | undefined): SegmentSteps<boolean> {
     if (this.change === null || (this.change !== undefined && this.change < low)) {
       this.change = undefined;
-      for (let from: string | undefined = low; from !== undefined; ) {
+      for (let from: string | undefined = low; from !== undefined;) {
         const tree = this.map.newestTree;
         const page = tree.pages.floor(from);
         this.change = firstChange(page, from, tree.since);
@@ -110,7 +110,7 @@ export class MapWriter {
   /** Adds the version's records in a range. `leaf`, if known, is the only one that the base has there. */
   private *addRange(low: string, high: string | undefined, leaf: LeafRange | null): SegmentSteps<void> {
     const { map } = this;
-    for (let from: string | undefined = low; from !== undefined && isBelow(from, high); ) {
+    for (let from: string | undefined = low; from !== undefined && isBelow(from, high);) {
       const written = map.loggedWrites - this.seenWrites;
       const isReady = map.catchUp(written + stepRecordsMax);
       this.seenWrites += written;

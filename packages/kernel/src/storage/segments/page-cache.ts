@@ -135,7 +135,7 @@ export class PageCache implements PageLoader {
   }
 
   private evict(limitBytes: number, workMax: number, isInRead: boolean): void {
-    for (let work = 0; work < workMax && this.cachedBytes > limitBytes && this.eviction.pageBytes > 0; )
+    for (let work = 0; work < workMax && this.cachedBytes > limitBytes && this.eviction.pageBytes > 0;)
       work += this.eviction.step(isInRead) ? evictionWork : 1;
   }
 }

@@ -51,7 +51,7 @@ export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: Check
     if (base?.cache === cache && moments.at(-1)?.writes === base.writes) return stored(base.root);
     assert((moments.at(-1)?.writes ?? 0) >= (base?.writes ?? 0), 'a version is never stored against a newer base');
     const writer = new MapWriter(map, cache, check);
-    for (const steps = writer.write(); map.base === base; ) {
+    for (const steps = writer.write(); map.base === base;) {
       const step = steps.next();
       if (!writer.isIntact) return { root: null, isIntact: false, adopt: () => {} };
       if (step.done) return stored(step.value);
@@ -64,7 +64,7 @@ export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: Check
 function* sweep(tree: PageDirectory): Generator<number, void, undefined> {
   // Pages that are appended meanwhile are left out, so that the sweep ends.
   const last = tree.changedPages.descend().key;
-  for (let from: string | undefined = ''; from !== undefined && last !== undefined && from <= last; ) {
+  for (let from: string | undefined = ''; from !== undefined && last !== undefined && from <= last;) {
     const next = tree.changedPages.ascend(from);
     if (next.key === undefined) return;
     const page = next.value.isGap ? reduceToGap(tree, next.value, false) : next.value;
