@@ -252,6 +252,7 @@ describe('in a process that ends', () => {
       for (const listener of process.listeners('uncaughtException')) process.off('uncaughtException', listener);
       process.prependListener('uncaughtException', () => process.exit(0)).prependListener('unhandledRejection', ${boom});
       process.setUncaughtExceptionCaptureCallback(() => {});
+      process.addUncaughtExceptionCaptureCallback(() => true);
       process.on('exit', () => { process.exitCode = 0; });
       shared.promise = ${sleep}(1);
       setInterval(() => {}, 1);

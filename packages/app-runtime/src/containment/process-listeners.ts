@@ -108,8 +108,8 @@ export function containProcessListeners(report: Report, endlessMs: number): void
     if (!stopEvents.includes(event)) return original(event, ...args);
     return applicationListeners(event).map((listener) => listener(...args)).length > 0;
   });
-  // Ignore this method. Its callback would receive the node's own errors too, in place of the listener that ends the
-  // process.
-  intercept('setUncaughtExceptionCaptureCallback', () => {});
+  // Ignore these methods. Their callbacks would receive the node's own errors too, in place of the listener that ends
+  // the process.
+  for (const verb of ['set', 'add']) intercept(`${verb}UncaughtExceptionCaptureCallback`, () => {});
   syncBuiltinESMExports();
 }
