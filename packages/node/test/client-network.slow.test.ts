@@ -140,6 +140,18 @@ it('an offer to upgrade to HTTP/2 is served over HTTP/1.1, and the connection st
   expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200']);
 });
 
+it.each([
+  ['content-length: 5', 'first'],
+  ['transfer-encoding: chunked', '5\r\nfirst\r\n0\r\n\r\n'],
+])('a request for a WebSocket with %s is served as plain HTTP', async (framing, body) => {
+  const { port } = await server();
+  const socket = connect(port, '127.0.0.1');
+  closing.push(() => socket.destroy());
+  const offer = `connection: Upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: ${'A'.repeat(22)}==`;
+  socket.write(`GET / HTTP/1.1\r\nhost: localhost\r\n${offer}\r\n${framing}\r\n\r\n${body}`);
+  expect(String(await new Promise((resolve) => socket.once('data', resolve)))).toMatch(/^HTTP\/1.1 200/);
+});
+
 it('a connection is not read while its frames wait, and loses none of them', async () => {
   let isStuck = true;
   const { port, received } = await server({}, function* () {

@@ -11,10 +11,18 @@ export interface Upgrade {
 }
 
 /**
+ * Only a request without a body may be upgraded. With a body, Node would give the `upgrade` listener a stream in place
+ * of the socket, and that tells neither the peer's address nor whether it uses TLS.
+ */
+export const hasNoBody = ({ headers }: IncomingMessage): boolean =>
+  headers['transfer-encoding'] === undefined && Number(headers['content-length'] ?? 0) === 0;
+
+/**
  * A server's `shouldUpgradeCallback`. Node otherwise hands every offer, such as `h2c`, to the `upgrade` listener, which
  * cannot serve it over HTTP/1.1.
  */
-export const asksForWebSocket = ({ headers }: IncomingMessage): boolean => /websocket/i.test(headers.upgrade ?? '');
+export const asksForWebSocket = (request: IncomingMessage): boolean =>
+  /websocket/i.test(request.headers.upgrade ?? '') && hasNoBody(request);
 
 /** Answers an upgrade request with an HTTP error that says why, and ends the connection. */
 export function refuseUpgrade(socket: Duplex, status: number, why: string): void {

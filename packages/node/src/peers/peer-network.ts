@@ -24,7 +24,7 @@ import { PeerQuestions } from './peer-questions.ts';
 import type { NodeTls } from '../security/node-tls.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { upgradeServerOptions } from '../network/socket-limits.ts';
-import { refuseUpgrade, type Upgrade } from '../network/websocket-upgrade.ts';
+import { hasNoBody, refuseUpgrade, type Upgrade } from '../network/websocket-upgrade.ts';
 
 export interface PeerNetworkOptions {
   readonly replica: ReplicaId;
@@ -135,7 +135,7 @@ export class PeerNetwork implements Network {
       redial: undefined,
       problem: 'not connected yet',
     }));
-    const server = createServer(upgradeServerOptions);
+    const server = createServer({ shouldUpgradeCallback: hasNoBody, ...upgradeServerOptions });
     options.tls?.protect(server, 'peer', options.budget);
     options.budget.guard(server);
     server.on('request', (_request, response) => {
