@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import { containApplication, watchdog } from '@kimberlite/app-runtime';
 import { errorMessage } from '@kimberlite/base/internal';
 import type { Logger } from '@kimberlite/host';
+import { shrinkBufferPool } from '@kimberlite/node-base/buffer-pool';
 import { decodeNatively } from '@kimberlite/node-base/checksums';
 import { StartError } from '@kimberlite/node-base/start-error';
 import { explainProblems, type ConfigProblem } from './config/config-problem.ts';
@@ -48,6 +49,7 @@ const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 export async function runNode(options: RunOptions): Promise<number> {
   const { config, rereadConfig, pages, say, complain } = options;
   tuneV8();
+  shrinkBufferPool();
   decodeNatively();
   const warnings = [...(options.warnings ?? []), ...descriptorProblems(config.clientsMax)];
   if (warnings.length > 0) complain(explainProblems(warnings));

@@ -6,6 +6,7 @@ import { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { editionHas } from '@kimberlite/functions/runtime';
+import { shrinkBufferPool } from '@kimberlite/node-base/buffer-pool';
 import { loadFunctions } from '../../functions/load-functions.ts';
 import { tapOutput } from '../../output/handler-output.ts';
 import { Channel } from '../protocol/channel.ts';
@@ -29,6 +30,8 @@ const collectFromShare = 1 / 3;
  * its way into a response.
  */
 const largeReadsShare = 1 / 12;
+
+shrinkBufferPool();
 
 let executor: Executor | undefined;
 const channel = new Channel<FromChild | SentFromExecutor | Printed, Load | ToExecutor>(
