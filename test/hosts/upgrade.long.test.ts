@@ -1,8 +1,10 @@
-import { appendFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { protocolVersion } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { buildAt, ownBuild } from '../../packages/operations/dist/hosts/own-build.js';
+import { findProgram } from '../support/programs.ts';
 import { accessOf, caughtUp, failureTimeoutMs, httpsGet, statusOf } from './access.ts';
 import { deployApp } from './app.ts';
 import { setUpByTheManual } from './by-the-manual.ts';
@@ -214,4 +216,35 @@ test('a release on a cluster that was taken over finds the listed packages', asy
   await up(lab);
   await expect.poll(greeting).toBe('two kimberlite-npm\n');
   expect(await lab.host('db-0').run('ls -A /opt/kimberlite-packages | wc -l')).toBe('1\n');
+});
+
+test('a cluster of the previous release is upgraded from Node 24 as the manual says', async (context) => {
+  const names = [`${process.env['LAB_TOOLS']}-node-24/bin/node`];
+  const node = findProgram({ names, variable: 'LAB_NODE_24', install: '.ci/run --release' }).require(context);
+  const lab = await labForTest(3, { node });
+  await setUpByTheManual(lab, {
+    checkout: previousRelease.checkout,
+    settings: `failureTimeoutMs: ${failureTimeoutMs}\n`,
+  });
+  const load = await CheckedLoad.start(lab);
+  const hosts = ['--hosts', 'db-0,db-1,db-2'];
+  await expectRefusal(lab, 'needs Node.js 26', ...hosts);
+
+  for (const host of lab.hosts) copyFileSync(process.execPath, host.path('/usr/local/bin/node'));
+  const stale = '/var/lib/kimberlite/node_modules/stale';
+  await lab.host('db-1').run(`install -d -m 755 /var/lib/kimberlite/node_modules ${stale}`);
+  const addOn = lab.host('db-1').path(`${stale}/add-on.node`);
+  execFileSync('gcc', ['-shared', '-fPIC', '-xc', '-o', addOn, '-'], { input: 'extern int gone; int *at = &gone;' });
+  const { code, err } = await load.planned('take over', () => lab.cli(['cluster', 'up', '--yes', ...hosts]));
+  expect(code, err).toBe(0);
+  expect(err).toContain(`db-1: Node.js ${process.version} cannot load these native packages: ${stale}`);
+
+  edit(lab, /^version: .*/m, `version: ${ownBuild().version}`);
+  await load.planned('upgrade', () => up(lab));
+  await expectVersions(lab, ownBuild().version, previousRelease.protocol);
+  for (const host of lab.hosts)
+    expect(await host.run('readlink /proc/$(systemctl show --value -p MainPID kimberlite)/exe')).toBe(
+      '/usr/local/bin/node\n',
+    );
+  await load.finish();
 });

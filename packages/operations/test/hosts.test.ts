@@ -136,6 +136,7 @@ test('Node.js must be recent, and within reach of the sandbox', () => {
   const good = { path: '/opt/node/bin/node', realPath: '/opt/node/bin/node', version: 'v26.0.0' };
   expect(chooseNode('db-0', [old, hidden, good])).toBe(good);
   expect(() => chooseNode('db-0', [old, hidden])).toThrow('is v24.16.0. /home/me/.nvm/node is out of reach');
+  expect(() => chooseNode('db-0', [{ ...good, version: '' }])).toThrow('lacks a library such as libatomic');
 });
 
 test.each([layout.node.unit, layout.archiver.unit])(

@@ -8,8 +8,10 @@ import { runningInstallation } from '../hosts/installation.ts';
 import { layout, type Software } from '../hosts/layout.ts';
 import { describeEndedSupport, installAdvice } from '../hosts/node-support.ts';
 import { ownBuild } from '../hosts/own-build.ts';
-import { shippedUnit } from '../hosts/units.ts';
-import type { Cluster, Target } from './model.ts';
+import { buildDropIn, shippedUnit } from '../hosts/units.ts';
+import type { Cluster, Observation, Target } from './model.ts';
+import { brokenPackages, rebuildAdvice } from './native-add-ons.ts';
+import { dataDirOf } from './node-files.ts';
 import { readPins } from './upgrade.ts';
 
 type Pinned = Pick<Cluster, 'directory'>;
@@ -48,6 +50,19 @@ export async function warnOfEndedSupport(cluster: Cluster): Promise<void> {
   const findings = reachableTargets(cluster).map(async ({ name, host }) => {
     const problem = describeEndedSupport((await nodeOf(host)).version, nowMs);
     return problem === null ? [] : { isFatal: false, subject: name, problem, remedy };
+  });
+  reportFindings((await Promise.all(findings)).flat(), messages);
+}
+
+/** Warns of hand-installed packages that a running node could not load after a change of its build or its Node.js. */
+export async function warnOfBrokenPackages({ reached, messages }: Observation): Promise<void> {
+  const dropIn = buildDropIn(layout.node.unit);
+  const changing = reached.filter(({ node }) => node.isActive && node.changed.some(({ path }) => path === dropIn));
+  const findings = changing.map(async ({ name, host, config }) => {
+    const { path, version } = await nodeOf(host);
+    const broken = await brokenPackages(host, path, dataDirOf(config));
+    const problem = `Node.js ${version} cannot load these native packages: ${broken.join(', ')}`;
+    return broken.length === 0 ? [] : { isFatal: false, subject: name, problem, remedy: rebuildAdvice };
   });
   reportFindings((await Promise.all(findings)).flat(), messages);
 }

@@ -5,7 +5,7 @@ import { type Host, isUnreachable, layout, readFile, runChecked, script, unitWor
 import { buildDropIn } from '../hosts/units.ts';
 import { checkInstalled } from './host-control.ts';
 import type { Cluster, MemberState } from './model.ts';
-import { brokenPackages } from './native-add-ons.ts';
+import { brokenPackages, rebuildAdvice } from './native-add-ons.ts';
 import { dataDirOf } from './node-files.ts';
 import { rebuildPackages } from './packages.ts';
 
@@ -79,7 +79,7 @@ async function prepareStart(cluster: Cluster, member: MemberState): Promise<void
     throw fail(
       'PackagesBroken',
       `Node.js ${node.version} on ${name} cannot load these native packages: ${broken.join(', ')}.`,
-      'Run `npm rebuild` beside their node_modules. Or remove them, and list them under `packages` in cluster.yaml.',
+      rebuildAdvice,
     );
   }
   await rebuildPackages(cluster, member, node);

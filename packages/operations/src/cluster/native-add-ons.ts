@@ -45,3 +45,6 @@ export async function brokenPackages(host: Host, node: string, dataDir: string):
   const command = asUser(layout.node.user, loadingAddOns(node, packageDirectories(dataDir)));
   return stalePackages(await runChecked(host, 'try the native packages', command, { timeoutMs: searchTimeoutMs }));
 }
+
+export const rebuildAdvice =
+  'Run `npm rebuild` beside their node_modules. Or remove them, and list them under `packages` in cluster.yaml.';

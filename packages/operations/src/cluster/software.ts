@@ -6,7 +6,14 @@ import { runningInstallation } from '../hosts/installation.ts';
 import { layout } from '../hosts/layout.ts';
 import { ownBuild } from '../hosts/own-build.ts';
 import { carriedLines, commandFile, generatedNote, unitFiles, unitWord } from '../hosts/units.ts';
-import { provideBuild, reachableTargets, softwareOf, unitTextOf, warnOfEndedSupport } from './host-software.ts';
+import {
+  provideBuild,
+  reachableTargets,
+  softwareOf,
+  unitTextOf,
+  warnOfBrokenPackages,
+  warnOfEndedSupport,
+} from './host-software.ts';
 import type { Cluster, DesiredFile, Effect, Feature, Step, Target } from './model.ts';
 import { dataDirOf } from './node-files.ts';
 import { specName } from './spec.ts';
@@ -213,6 +220,7 @@ export const software: Feature = {
 
   async plan(observation) {
     await warnOfEndedSupport(observation);
+    await warnOfBrokenPackages(observation);
     const pins = readPins(observation.directory);
     if (pins === undefined) return [];
     return (await Promise.all(reachableTargets(observation).map((each) => buildSteps(observation, pins, each)))).flat();

@@ -32,19 +32,21 @@ done`;
  */
 const outsideSandbox = /^\/(home|root|run\/user|tmp|var\/tmp)\/|\/snap$/;
 
-const isUsable = ({ path, realPath, version }: NodeCandidate): boolean =>
-  version !== '' && !outsideSandbox.test(path) && !outsideSandbox.test(realPath);
+const isInSandbox = ({ path, realPath }: NodeCandidate): boolean =>
+  !outsideSandbox.test(path) && !outsideSandbox.test(realPath);
+
+function whyUnfit(candidate: NodeCandidate): string {
+  if (!isInSandbox(candidate)) return 'is out of reach for a sandboxed service';
+  if (candidate.version !== '') return `is ${candidate.version}`;
+  return 'is out of reach for other users, or lacks a library such as libatomic';
+}
 
 const isRecent = ({ version }: NodeCandidate): boolean => Number.parseInt(version.slice(1), 10) >= majorMin;
 
 export function chooseNode(name: string, candidates: readonly NodeCandidate[]): NodeCandidate {
-  const chosen = candidates.find((each) => isUsable(each) && isRecent(each));
+  const chosen = candidates.find((each) => isInSandbox(each) && isRecent(each));
   if (chosen !== undefined) return chosen;
-  const reasons = candidates.map((each) =>
-    isUsable(each)
-      ? `${each.realPath} is ${each.version}.`
-      : `${each.realPath} is out of reach for a sandboxed service.`,
-  );
+  const reasons = candidates.map((each) => `${each.realPath} ${whyUnfit(each)}.`);
   throw fail(
     'NodeMissing',
     [`${name} needs Node.js ${majorMin} or later for all users.`, ...new Set(reasons)].join(' '),
