@@ -80,7 +80,7 @@ export async function listExports({ root }: Build): Promise<string[]> {
   writeFileSync(config, JSON.stringify({ compilerOptions, files: built.map(entryOf) }));
   const api = new API({ cwd: scratch.path });
   try {
-    const [project] = (await api.updateSnapshot({ openProjects: [config] })).getProjects();
+    const [project] = (await api.createSnapshot({ openProjects: [config] })).getProjects();
     const lines = listEntryPoints(root);
     for (const folder of built) {
       const source = await project?.program.getSourceFile(entryOf(folder));

@@ -60,7 +60,7 @@ export async function compile(build: Build, texts: readonly string[]): Promise<C
   const config = join(scratch.path, 'tsconfig.json');
   writeFileSync(config, JSON.stringify({ compilerOptions: { paths, ...compilerOptions } }));
   const api = new API({ cwd: scratch.path });
-  const [project] = (await api.updateSnapshot({ openProjects: [config] })).getProjects();
+  const [project] = (await api.createSnapshot({ openProjects: [config] })).getProjects();
   if (project === undefined) throw new Error(`cannot open ${config}`);
   return {
     project,

@@ -57,6 +57,9 @@ const movedHelpers = [
 /** Folders that have moved from the node to the applications' runtime. The copy gets their present paths too. */
 const movedFolders = /\bnode(?=\/(src|dist)\/(actions|containment|functions|modules|releases|secrets|site)\/)/g;
 
+/** Vitest 5 has an option in place of this modifier. */
+const sequentialTests = /\b(it|describe)\.sequential\((.*), (?=(async )?\(\) => \{$)/gm;
+
 /** Numbers that stand for the newest protocol version. The copy gets that of this build. */
 const newestVersions = [
   [
@@ -109,7 +112,8 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
   }
   for (const file of testFiles.filter((path) => /\.(ts|mjs)$/.test(path))) {
     const path = join(root, file);
-    writeFileSync(path, readFileSync(path, 'utf8').replace(movedFolders, 'app-runtime'));
+    const text = readFileSync(path, 'utf8').replace(movedFolders, 'app-runtime');
+    writeFileSync(path, text.replace(sequentialTests, '$1($2, { concurrent: false }, '));
   }
 }
 

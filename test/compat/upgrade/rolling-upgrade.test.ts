@@ -120,7 +120,7 @@ const says = (replica: number, text: RegExp) =>
     60_000,
   );
 
-describe.sequential('a rolling upgrade', () => {
+describe('a rolling upgrade', { concurrent: false }, () => {
   test('activates the newer version once all nodes support it, and loses no write', async () => {
     await untilInForce(current);
     const { acknowledged, stop } = await load();

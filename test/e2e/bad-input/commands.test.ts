@@ -203,7 +203,9 @@ describe('with raw frames', () => {
     const session = await raw.register();
     const { op } = (await cluster.status(primary)) ?? { op: -1 };
     for (const [i, [, command]] of [...mistakes.filter(([, , code]) => code.startsWith('InvalidCommand'))].entries()) {
-      raw.send([request(session, i + 1, encodeCommands([command as never]))]);
+      // The encoder writes U+FFFD for a lone surrogate, so put the surrogate's own bytes back.
+      const encoded = Buffer.from(encodeCommands([command as never])).toString('latin1');
+      raw.send([request(session, i + 1, Buffer.from(encoded.replace('\xef\xbf\xbd', '\xed\xa0\x80'), 'latin1'))]);
       const { reply } = await raw.next('reply');
       expect(reply).toMatchObject({
         type: 'refused',

@@ -21,7 +21,9 @@ describe.concurrent('an authenticated connection', () => {
   });
   afterAll(() => cluster.close());
 
-  it.sequential("cannot use another identity's session or receive its replies, but keeps its own across a refresh", async () => {
+  it("cannot use another identity's session or receive its replies, but keeps its own across a refresh", {
+    concurrent: false,
+  }, async () => {
     const client = randomId();
     const login = async (subject) =>
       cluster.hello(await cluster.token({ role: 'write', tenantId: 1, subject }), { client });
@@ -42,7 +44,9 @@ describe.concurrent('an authenticated connection', () => {
     expect(await refreshed.next('reply')).toEqual(original);
   });
 
-  it.sequential("gets no notice about another tenant's quota, although they share a session number", async () => {
+  it("gets no notice about another tenant's quota, although they share a session number", {
+    concurrent: false,
+  }, async () => {
     await createNotes(db, 2, { quotaRows: 1 });
     const pair = await Promise.all([1, 2].map(async (tenantId) => cluster.hello(await cluster.token({ tenantId }))));
     await Promise.all(pair.map((raw) => raw.next('welcome')));
@@ -55,7 +59,7 @@ describe.concurrent('an authenticated connection', () => {
     expect(pair[0].received).toEqual([]);
   });
 
-  it.sequential('cannot leave a write behind for a weaker token to release', async () => {
+  it('cannot leave a write behind for a weaker token to release', { concurrent: false }, async () => {
     const client = randomId();
     const login = async (role) => cluster.hello(await cluster.token({ role, tenantId: 1, subject: 'eve' }), { client });
     const writer = await login('write');
@@ -70,14 +74,14 @@ describe.concurrent('an authenticated connection', () => {
     await expect(db.exec(insert(1, 99))).resolves.toHaveProperty('position');
   });
 
-  it.sequential('cannot open more sessions by sending another hello', async () => {
+  it('cannot open more sessions by sending another hello', { concurrent: false }, async () => {
     const more = [{ type: 'hello', protocolVersion: 2, client: randomId(), cluster: null }];
     expect((await (await cluster.hello(await cluster.token(), { more })).next('error')).message).toContain(
       'second hello',
     );
   });
 
-  it.sequential('ends when its token expires', async () => {
+  it('ends when its token expires', { concurrent: false }, async () => {
     const raw = await cluster.hello(await cluster.token({ ttlMs: 2000 }));
     await raw.next('welcome');
     expect(await raw.next('error')).toMatchObject({
@@ -87,7 +91,9 @@ describe.concurrent('an authenticated connection', () => {
     await raw.closed;
   });
 
-  it.sequential('ends when its signing key is removed, and a damaged key file changes nothing', async () => {
+  it('ends when its signing key is removed, and a damaged key file changes nothing', {
+    concurrent: false,
+  }, async () => {
     const next = generateSigningKey();
     const token = await cluster.token({ key: next.privateKey });
     const isAccepted = async () => (await cluster.http('GET', '/status', token)).status === 200;
@@ -112,7 +118,7 @@ describe.concurrent('connections that have not logged in', () => {
   });
   afterAll(() => cluster.close());
 
-  it.sequential('are limited in size', async () => {
+  it('are limited in size', { concurrent: false }, async () => {
     const raw = await cluster.open();
     raw.sendBytes(new Uint8Array(100_000));
     await raw.closed;
@@ -121,7 +127,7 @@ describe.concurrent('connections that have not logged in', () => {
     );
   });
 
-  it.sequential('are limited in number and time, and do not lock out a client', async () => {
+  it('are limited in number and time, and do not lock out a client', { concurrent: false }, async () => {
     const silent = await cluster.open();
     const closed = [];
     for (let i = 0; i < 530; i++) {
