@@ -15,10 +15,6 @@ export interface FileResponse {
   readonly body?: { readonly start: number; readonly end: number; readonly copy: Buffer | undefined };
 }
 
-/**
- * Parses a Range header, adding two rules of RFC 9110 that the library lacks: a list may have empty elements, and a
- * suffix may be longer than the file.
- */
 /** The bit in range-parser's `code` for a range that lies outside the file. */
 const outsideFile = 2;
 
@@ -30,6 +26,7 @@ function rangesOf(header: string, size: number): readonly Range[] | null {
 
 const isReload = ({ headers }: HttpRequest): boolean => /(^|,)\s*no-cache\s*(,|$)/.test(headers['cache-control'] ?? '');
 
+/** Answers a GET or HEAD by its conditions, its range and the encodings that it accepts. */
 export function responseFor(request: HttpRequest, file: SiteFile, { hash, copies }: Content): FileResponse {
   const etag = `"${hash}"`;
   const { range = '', 'if-range': rangeOf = etag, 'if-match': required = '*' } = request.headers;
