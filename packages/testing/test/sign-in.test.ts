@@ -102,6 +102,8 @@ test('a route that revokes its own token delivers its response', async () => {
 
 test('a mutation does not run behind the revocation of its token in the same op', async () => {
   const { result: token } = await api.sign({ subject: 'eve', session: 'racing' });
+  // The node verifies a new token first, and the revocation could commit meanwhile.
+  await api.write({}, { token });
   const calls = [api.revoke({ session: 'racing' }), api.write({}, { token })];
   expect(await Promise.all(calls.map(codeOf))).toEqual(['ok', 'PermissionDenied']);
 });

@@ -1,5 +1,13 @@
 import type { Exception } from './released-outcomes.ts';
 
+const pnpmEnvironment: Exception = {
+  file: 'packages/cli/test/bootstrap.test.ts',
+  test: 'the environment of the package manager keeps registry settings and drops the variables of npm scripts',
+  failsWith: 'to deeply equal',
+  reason:
+    "It pins the build's internals. pnpm 12 needs the registry under a second name, to use the same one as before.",
+};
+
 /**
  * By release, its tests that fail against this build. A test belongs here only if it pins something that no program
  * relies on, such as the newest version or a wrong result. For any other, restore the behaviour, or put the change into
@@ -7,6 +15,7 @@ import type { Exception } from './released-outcomes.ts';
  */
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
   '0.5.0': [
+    pnpmEnvironment,
     {
       file: 'test/e2e/security/run-matrix.test.ts',
       test: 'a run ends with the expiry of its token, unless the SDK can refresh that',
@@ -28,5 +37,5 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       reason: 'It pins a fault: ended sessions returned. With `--protocol-version-max 4`, the result is as before.',
     },
   ],
-  '0.6.0': [],
+  '0.6.0': [pnpmEnvironment],
 };

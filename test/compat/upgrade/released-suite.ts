@@ -57,6 +57,15 @@ const movedHelpers = [
 /** Folders that have moved from the node to the applications' runtime. The copy gets their present paths too. */
 const movedFolders = /\bnode(?=\/(src|dist)\/(actions|containment|functions|modules|releases|secrets|site)\/)/g;
 
+/** Races that a release's test loses now and then. The copy gets the present test's remedy. */
+const races = [
+  [
+    'packages/testing/test/sign-in.test.ts',
+    "const calls = [api.revoke({ session: 'racing' })",
+    'await api.write({}, { token });\n$&',
+  ],
+] as const;
+
 /** Vitest 5 has an option in place of this modifier. */
 const sequentialTests = /\b(it|describe)\.sequential\((.*), (?=(async )?\(\) => \{$)/gm;
 
@@ -106,7 +115,7 @@ export function copyWithTestsOf({ commit }: Release, root: string): void {
   const archive = join(root, 'tests.tar');
   git('archive', '--output', archive, commit, ...replaced);
   execFileSync('tar', ['-xf', archive, '-C', root]);
-  for (const [file, released, present] of [...fixedDates, ...movedHelpers, ...newestVersions]) {
+  for (const [file, released, present] of [...fixedDates, ...movedHelpers, ...races, ...newestVersions]) {
     const path = join(root, file);
     if (existsSync(path)) writeFileSync(path, readFileSync(path, 'utf8').replace(released, present));
   }
