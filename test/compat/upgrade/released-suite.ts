@@ -52,6 +52,11 @@ const fixedDates = [
 const movedHelpers = [
   ['test/e2e/security/callers.test.ts', 'src/runtime/run-caller.ts', 'src/runtime/callers/run-caller.ts'],
   ['packages/cli/test/bootstrap.test.ts', '../bin/run-tests.js', '../../../test/dist/checks/totals.js'],
+  [
+    'test/e2e/functions/lazy-bodies-process.mjs',
+    /\{ unreadTextOf \}(.*)lazy-response/,
+    '{ unreadResponseOf as unreadTextOf }$1text-response',
+  ],
 ] as const;
 
 /** Folders that have moved from the node to the applications' runtime. The copy gets their present paths too. */
