@@ -242,9 +242,14 @@ function noteRequests(hooks: typeof AsyncHooks, diagnostics: typeof Diagnostics,
     });
   };
   diagnostics.subscribe('undici:request:create', (event) => {
-    type Sent = Record<'method' | 'origin' | 'path', string> & { headers: unknown[] };
+    type Sent = Record<'method' | 'origin' | 'path', string> & { headers: string | unknown[] };
     const { method, origin, path, headers } = (event as { request: Sent }).request;
-    note(method, origin + path, headers);
+    // An application may bring its own undici. Before version 6, the headers are one text.
+    note(
+      method,
+      origin + path,
+      Array.isArray(headers) ? headers : headers.split('\r\n').flatMap((line) => line.split(': ', 2)),
+    );
   });
   diagnostics.subscribe('http.client.request.start', (event) => {
     const { request } = event as { request: ClientRequest };
