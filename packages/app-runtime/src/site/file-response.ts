@@ -24,6 +24,7 @@ function rangesOf(header: string, size: number): readonly Range[] | null {
   return ranges.length === 0 && (code & outsideFile) !== 0 ? null : combineRanges(ranges);
 }
 
+/** A forced reload gets the whole file, even if its ETag matches. */
 const isReload = ({ headers }: HttpRequest): boolean => /(^|,)\s*no-cache\s*(,|$)/.test(headers['cache-control'] ?? '');
 
 /** Answers a GET or HEAD by its conditions, its range and the encodings that it accepts. */
