@@ -288,3 +288,9 @@ it("reading the thread's CPU time keeps the result of an interrupted stat", () =
   expect(threadCpuMs()).toBeGreaterThan(0);
   expect([...statValues]).toEqual(before);
 });
+
+it("an application that replaces process.threadCpuUsage does not change its handlers' clock", () => {
+  const replaced = vi.spyOn(process, 'threadCpuUsage').mockReturnValue({ user: 0, system: 0 });
+  onTestFinished(() => replaced.mockRestore());
+  expect(threadCpuMs()).toBeGreaterThan(0);
+});
