@@ -23,13 +23,9 @@ export const readsAtOnce: readonly Patch[] = [
 /** A resent request runs again. Assertions are off, or the nodes would stop before a client saw that. */
 export const executedTwice: readonly Patch[] = [silence, ...forgetsRequests];
 
-/**
- * A stopping primary hands over without waiting for its started actions. It also keeps starting them, or they would
- * finish during its other waits.
- */
+/** A stopping primary hands over without waiting for its started actions. */
 export const abortsStartedActions: readonly Patch[] = [
   { directory: 'packages/node', find: 'actions.unfinished === 0 || graceMs === 0', replace: 'true' },
-  { directory: 'packages/node', find: 'const resume = actions.pause();', replace: 'const resume = () => {};' },
 ];
 
 /** Nodes take a write for durable while it is only in the page cache. */

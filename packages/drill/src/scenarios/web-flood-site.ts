@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { type Agent, request } from 'node:https';
 import { dirname, join } from 'node:path';
@@ -23,7 +23,7 @@ const moduleOf = (
   release: number,
   signIn: SignIn | null,
 ): string => `import { action, defineFunctions, mutation, query, route, z } from 'kimberlite/functions';
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 ${signIn?.source ?? 'const auth = {};'}
 
@@ -42,6 +42,7 @@ export default defineFunctions({
   mail: action(byId, async (_, { id }) => {
     appendFileSync(new URL('./mails.txt', url), id + '\\n');
     await sleep(300);
+    while (existsSync(new URL('./held-' + id, url))) await sleep(20);
   }, { role: 'internal' }),
   find: query(byId, ({ tx }, key) => tx.table('orders').get(key)?.id ?? null),
   postOrder: route('POST /orders', async ({ call }, request) => Response.json(await call('order', await request.json()))),
@@ -84,6 +85,13 @@ export async function deploy(rig: Rig, release: number): Promise<void> {
 export function mailed(rig: Rig): number[] {
   const file = fileOf(rig, 'mails.txt');
   return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1).map(Number) : [];
+}
+
+/** Keeps the `mail` action of an order from finishing until the returned function is called. */
+export function holdMail(rig: Rig, id: number): () => void {
+  const file = fileOf(rig, `held-${id}`);
+  writeFileSync(file, '');
+  return () => rmSync(file, { force: true });
 }
 
 export interface Sent {

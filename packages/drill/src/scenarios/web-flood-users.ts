@@ -58,6 +58,13 @@ export class Users {
     return () => Promise.all(stops.map((stop) => stop())).finally(() => agent.destroy());
   }
 
+  /** Places one order beside those of the running users, and returns whether it succeeded. */
+  async order(replica: number, token: string, id: number): Promise<boolean> {
+    const isPlaced = await this.succeeds(replica, { line: 'POST /orders', token, body: JSON.stringify({ id }) }, id);
+    if (isPlaced) this.orders.push(id);
+    return isPlaced;
+  }
+
   /** Signs up, and then keeps signing in at the nodes in turn. Returns a function that stops that. */
   async startSignIns(): Promise<() => Promise<unknown>> {
     const enter = (how: 'up' | 'in', replica: number): Promise<boolean> =>

@@ -5,7 +5,7 @@ import { answering, awaitSign, highestView, newestVersionInForce, newProcesses }
 import { primaryLast, roll } from './restarts.ts';
 import { repeat, type RiggedInject, type RiggedStage } from './rigged.ts';
 import { signInOf } from './web-flood-sign-in.ts';
-import { deploy, mailed, residentBytesMax, tenants } from './web-flood-site.ts';
+import { deploy, holdMail, mailed, residentBytesMax, tenants } from './web-flood-site.ts';
 import { Users } from './web-flood-users.ts';
 import { Visitors } from './web-flood-visitors.ts';
 
@@ -27,6 +27,7 @@ export interface Flooded {
 }
 
 const sampleMs = 500;
+const logPollMs = 100;
 
 export function judgeFlood(flooded: Flooded): string[] {
   const { failures, wrongAnswers, orders, mails, viewChanges, endedProcesses, residentBytes } = flooded;
@@ -64,6 +65,31 @@ async function awaitTraffic(stage: RiggedStage, visitors: Visitors, users: Users
     await awaitSign(stage, `answers to ${kind}`, async () => (counts()[place]?.[1] === before ? undefined : true));
 }
 
+async function restart(stage: RiggedStage, users: Users, replica: number): Promise<void> {
+  users.restarting = replica;
+  await roll(stage, [replica], stage.rig.bin);
+  users.restarting = null;
+}
+
+/**
+ * Restarts the primary while it runs an action, which the users' short actions do not ensure on a slow host. The action
+ * ends only when the primary logs that it waits, so it runs again if the primary hands over without waiting.
+ */
+async function restartDuringAction(stage: RiggedStage, users: Users, primary: number, token: string): Promise<void> {
+  const { rig } = stage;
+  const id = rig.nextRowId();
+  const release = holdMail(rig, id);
+  if (await users.order(primary, token, id))
+    await awaitSign(stage, 'the held action to start', async () => mailed(rig).includes(id) || undefined);
+  const log = (): string => readFileSync(rig.cluster.member(primary).logFile, 'utf8');
+  const logged = log().length;
+  const stopLooking = repeat(rig, 1, async () => {
+    if (log().includes('waiting for started actions to finish', logged)) release();
+    await sleep(logPollMs);
+  });
+  await restart(stage, users, primary).finally(stopLooking).finally(release);
+}
+
 /** Visitors flood the nodes while signed-in users work, through a deploy and a rolling restart. */
 export const webFlood: RiggedInject = async (stage) => {
   const { rig } = stage;
@@ -96,9 +122,8 @@ export const webFlood: RiggedInject = async (stage) => {
   for (const replica of replicas) {
     await awaitTraffic(stage, visitors, users);
     lastView = highestView(await answering(stage));
-    users.restarting = replica;
-    await roll(stage, [replica], rig.bin);
-    users.restarting = null;
+    if (replica === replicas.at(-1)) await restartDuringAction(stage, users, replica, tokens[0] ?? '');
+    else await restart(stage, users, replica);
   }
   await awaitTraffic(stage, visitors, users);
   await Promise.all(stops.map((stop) => stop()));
