@@ -18,8 +18,9 @@ describe('determinism', () => {
     expect(runSeed(12, { nodes: 3, seconds: 2 }, platformHasher).traceHash).not.toBe(once.traceHash);
   });
 
-  test('its plan and the list of its faults give the same run, without drawing any', () => {
-    for (const seed of sample([14, 15, 16], 1)) {
+  test.each(sample([14, 15, 16], 1))(
+    'the plan and the list of faults of seed %i give the same run, without drawing any',
+    (seed) => {
       const drawn = runSeed(seed, { actions: false }, platformHasher);
       const pinned = JSON.parse(JSON.stringify({ plan: drawn.plan, script: drawn.script }));
       const replayed = runSeed(seed, pinned, platformHasher);
@@ -33,8 +34,9 @@ describe('determinism', () => {
       expect(first).toBeDefined();
       expect(fewer.traceHash).not.toBe(drawn.traceHash);
       expect(fewer.failure?.kind ?? 'hollow').toBe('hollow');
-    }
-  }, 240_000);
+    },
+    240_000,
+  );
 
   test('keeping the trace does not change the run, and its lines describe the events', () => {
     const plain = runSeed(13, { nodes: 3, seconds: 2, faults: ['crash'] }, platformHasher);
