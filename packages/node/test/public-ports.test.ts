@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import fc from 'fast-check';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts } from '../../../test/support/ports.ts';
 import { createServerCodec } from '../../wire/src/client/server-codec.ts';
 import { explainProblems } from '../src/config/config-problem.ts';
@@ -53,6 +54,25 @@ it('refuses browsers until the node is ready, so that they try another address',
   expect(await dial()).toBe('ECONNREFUSED');
   isReady = true;
   await expect.poll(dial).toBe('open');
+});
+
+it('accepts the connections that the system has completed, before it closes the port', async () => {
+  const [https, http] = (await freePorts(2)).map((port) => ({ host: '127.0.0.1', port }));
+  const ports = new PublicPorts({
+    addresses: { https, http },
+    budget: { guard: () => {} },
+    accept: (socket) => socket.end('served'),
+    isReady: () => true,
+  });
+  onTestFinished(() => ports.close());
+  await ports.listen();
+  // A stall of this process must not use up the port's time.
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => clock.mockRestore());
+  const answers = Array.from({ length: 20 }, () => text(connect(https)).catch(({ code }) => code));
+  await ports.drain(60_000);
+  expect(await Promise.all(answers)).toEqual(Array(20).fill('served'));
+  await expect(text(connect(https))).rejects.toMatchObject({ code: 'ECONNREFUSED' });
 });
 
 const node = { clusterId: '1'.repeat(32), replica: '0', dataDir: '/data', replicas: ['127.0.0.1:7011'], domains };

@@ -76,8 +76,10 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     connectionsMax: clientsMax,
     descriptorsMax: node.descriptors.clients,
     budget,
-    request: (request, response) =>
-      (request.url === switchPath ? serveSwitch : serveWithRelease)(node, request, response),
+    request: (request, response) => {
+      node.publicPorts?.dismiss(request, response);
+      (request.url === switchPath ? serveSwitch : serveWithRelease)(node, request, response);
+    },
     forwarding: node.peers.forwarding,
     members: () => node.members(),
     primary: () => {

@@ -11,6 +11,8 @@ import { startWarmUp } from './warm-up-part.ts';
 
 /** How long a stop may take to close its sockets, after `stopGraceMs`. */
 const closeMaxMs = 2000;
+/** The part of `stopGraceMs` for which a node serves the browsers that had connected before it closed its HTTPS port. */
+const browsersShare = 1 / 5;
 
 /** Opens all ports before the log is read, so that a port in use is reported at once. */
 export async function listen(node: NodeAssembly): Promise<void> {
@@ -111,13 +113,14 @@ async function stop(node: NodeAssembly): Promise<void> {
     finishAttempts(node.host, node.logger, waitMs),
     checkpointBeforeStop(node.host, node.logger, waitMs),
   ]);
+  // The browsers' time is taken from the handover's, so that the stop still fits in two grace periods.
+  const browsersMs = (await node.publicPorts?.drain(graceMs * browsersShare)) ?? 0;
   node.logger.write('info', 'stopping: handing over', {});
-  await announceHandover(node.host, node.peers, untilMs - graceMs - performance.now());
+  await announceHandover(node.host, node.peers, untilMs - graceMs + browsersMs - performance.now());
   node.clients.refuseNew();
   node.api.refuseNew();
-  const publicClosed = node.publicPorts?.close();
   const handedOver = new Promise<'done'>((resolve) => node.host.stop(() => resolve('done')));
-  const late = await Promise.race([handedOver, node.failed, expire(graceMs)]);
+  const late = await Promise.race([handedOver, node.failed, expire(graceMs - browsersMs)]);
   if (late === 'late') node.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
   // Wait for running actions only if another member can become the primary, which their calls need.
   await node.appActions.stop(node.members().length > 1 ? Math.min(graceMs, untilMs - performance.now()) : 0);
@@ -127,7 +130,7 @@ async function stop(node: NodeAssembly): Promise<void> {
   node.heap.close();
   const saved = node.security.close();
   node.closing.abort();
-  const closed = Promise.all([node.clients.stop(), node.peers.close(), node.admin.stop(), publicClosed]);
+  const closed = Promise.all([node.clients.stop(), node.peers.close(), node.admin.stop(), node.publicPorts?.close()]);
   await Promise.race([closed, expire(closeMaxMs)]);
   await Promise.all([
     saved,

@@ -94,7 +94,7 @@ export interface RunningNode {
   /**
    * Finishes started actions, hands over the primary role and finishes other actions (up to `stopGraceMs` each, and
    * twice that in all), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
-   * directory.
+   * directory. With `domains`, the first fifth of the handover's time goes to the browsers that are connected.
    */
   readonly stop: () => Promise<void>;
 }

@@ -458,7 +458,7 @@ const definitions = {
   stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
     help: 'milliseconds that a stopping primary has to hand over (default 5000)',
     details:
-      'started actions and a last checkpoint have as long to end before that, and other actions and routes after it, within twice that in all',
+      'with `domains`, it first uses a fifth of that for connected browsers; started actions and a last checkpoint have as long to end before that, and other actions and routes after it, within twice that in all',
     default: 5000,
     reloads: true,
     report: asIs,
