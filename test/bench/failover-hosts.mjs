@@ -8,6 +8,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { Agent, request } from 'node:https';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { connect as connectTls } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 import { waitFor } from '@kimberlite/drill';
 import { accessOf } from '../hosts/access.ts';
@@ -142,15 +143,26 @@ const etcdUnit = (hosts, member) => {
 /** Sends requests over one HTTP/2 connection, as etcd's own client does, so that a waiting write costs no handshake. */
 function http2Client(url, ca) {
   let session;
+  const sockets = [];
+  const createConnection = ({ hostname, port }) => {
+    sockets.push(connectTls({ host: hostname, port, ca, ALPNProtocols: ['h2'] }));
+    return sockets.at(-1);
+  };
   const send = (headers, body) =>
     new Promise((done, fail) => {
-      if (!session || session.closed || session.destroyed) session = connectHttp2(url, { ca }).on('error', () => {});
+      if (!session || session.closed || session.destroyed)
+        session = connectHttp2(url, { createConnection }).on('error', () => {});
       const stream = session.request({ ':method': 'POST', ...headers }, { signal: AbortSignal.timeout(3000) });
       let trailers = {};
       stream.on('trailers', (received) => (trailers = received)).end(body);
       text(stream).then((answer) => done({ answer, trailers }), fail);
     });
-  return { send, close: () => session?.destroy() };
+  const close = () => {
+    session?.destroy();
+    // A session closes its socket only after its pending write, which a silent host never takes.
+    for (const socket of sockets.splice(0)) socket.destroy();
+  };
+  return { send, close };
 }
 
 /**
