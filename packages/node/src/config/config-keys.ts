@@ -458,7 +458,7 @@ const definitions = {
   stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
     help: 'milliseconds that a stopping primary has to hand over (default 5000)',
     details:
-      'with `domains`, it first uses a fifth of that for connected browsers; started actions and a last checkpoint have as long to end before that, and other actions and routes after it, within twice that in all',
+      "started actions and a last checkpoint get the same time before the handover, and other actions and routes after it; all of them share twice this time; a node with `domains` spends up to a fifth of the handover's time on its connected browsers",
     default: 5000,
     reloads: true,
     report: asIs,
