@@ -1,6 +1,6 @@
 import { readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { clusterStatus, type ErrorCode, KimberliteError, type ReplicaStatus } from '@kimberlite/client';
-import { waitFor } from '@kimberlite/tooling';
+import { statusTimeoutMs, waitFor } from '@kimberlite/tooling';
 import { type ClusterAccess, dialledUrl } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, SeenHashes } from './hashes.ts';
 import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
@@ -142,7 +142,7 @@ export async function findVoters({
 }: RunningClusterOptions): Promise<{ readonly voters: readonly Reachable[]; readonly access: ClusterAccess }> {
   const isTokenOverTls = given.token !== undefined && endpoints.some((endpoint) => /^wss:/i.test(endpoint));
   const access = isTokenOverTls ? { ...given, tls: given.tls ?? {} } : given;
-  const { cluster, replicas, unanswered } = await clusterStatus(endpoints, access);
+  const { cluster, replicas, unanswered } = await clusterStatus(endpoints, { ...access, timeoutMs: statusTimeoutMs });
   for (const { code, trouble } of unanswered) if (code !== undefined) throw refused(code, trouble);
   if (cluster === null) {
     throw new Error(

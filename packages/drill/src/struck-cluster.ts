@@ -20,8 +20,11 @@ export interface StruckCluster {
   signal(replica: number, signal: FaultSignal): Promise<void>;
   /** Restarts killed nodes, or waits for their supervisor to do so. */
   restart(replicas: readonly number[]): Promise<void>;
-  /** An entry is undefined if that node does not answer. */
-  statuses(): Promise<(NodeStatus | undefined)[]>;
+  /**
+   * An entry is undefined if that node does not answer. With `isQuick`, a remote cluster gives up sooner if its link
+   * allows it, so that a short freeze of a node is noticed.
+   */
+  statuses(options?: { readonly isQuick?: boolean }): Promise<(NodeStatus | undefined)[]>;
   /** Waits for a primary in normal status. */
   primary(timeoutMs?: number): Promise<number>;
   /**

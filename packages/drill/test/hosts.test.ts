@@ -79,3 +79,26 @@ test('a fault is withdrawn if a node fails or the primary moves while it is arme
   await new HostFaults('kill-backup', hosts as unknown as DrillHosts).inject({ cluster } as unknown as Stage);
   expect(events).toEqual(['end 1', 'end 1', 'strike 2']);
 });
+
+test.for([
+  ['a node does not answer', { rows: ['primary', undefined, 'backup'] }, 'node 1 did not answer'],
+  ['the primary moves', { rows: ['backup', 'primary', 'backup'] }, 'node 0 was no longer the primary'],
+  [
+    'a node lags',
+    { rows: ['primary', 'backup', 'backup'], trouble: 'db-2 has not caught up' },
+    'db-2 has not caught up',
+  ],
+] as const)('a fault that is always withdrawn because %s fails with that reason', async ([, after, reason]) => {
+  const troubles: string[] = [];
+  const arm = async () => {
+    if ('trouble' in after) troubles.push(after.trouble);
+    return { strike: async () => expect.fail('the fault struck'), end: async () => 0 };
+  };
+  const cluster = {
+    primary: async () => 0,
+    statuses: async () => after.rows.map((role, replica) => role && { replica, status: 'normal', role }),
+  };
+  const hosts = { nodes: nodesIn('---'), arm, troubles: async () => troubles.splice(0) };
+  const faults = new HostFaults('kill-backup', hosts as unknown as DrillHosts);
+  await expect(faults.inject({ cluster } as unknown as Stage)).rejects.toThrow(`the last time, ${reason};`);
+});

@@ -2,6 +2,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { CheckedReport } from '@kimberlite/drill';
 import { expect, test } from 'vitest';
+import { Path, TcpProxy } from '../../../packages/drill/src/rig/proxy.ts';
+import { cleanUp } from '../../support/cleanup.ts';
 import { bin, startCli } from '../../support/cli.ts';
 import { endpointAt } from '../../support/nodes.ts';
 import type { TestProcess } from '../../support/process.ts';
@@ -74,4 +76,24 @@ test('transfer and observe need only the address of a balancer', { timeout: 600_
 
   const db = await clientAt(nodes.front);
   expect((await db.query({ tenantId: 0, table: '$tenants' })).rows).toEqual([]);
+});
+
+test('observe tells a killed node from a slow link', { timeout: 600_000 }, async () => {
+  const nodes = await startNodes({ advertise: 'closed' });
+  // A status takes two round trips through the proxy, and so more than a second.
+  const link = new Path();
+  link.delay(() => 300);
+  const proxy = new TcpProxy(nodes.base, link, link);
+  cleanUp(() => proxy.close());
+  const on = ['--endpoints', endpointAt(await proxy.listen()), '--acknowledged', '3', '--json'];
+
+  const drill = startCli(['drill', 'observe', ...on]);
+  await says(drill, 'cause the fault now');
+  expect(drill.out).toBe('');
+  const killed = (await nodes.primary()) === 1 ? 2 : 1;
+  await nodes.processes[killed].kill();
+  await says(drill, `node ${killed} unreachable`);
+  drill.signalGroup('SIGINT');
+  expect((await drill.ended).code, drill.out).toBe(0);
+  expect(reportOf(drill).faults).toMatchObject([{ replicas: [killed] }]);
 });

@@ -51,6 +51,17 @@ export async function awaitHealth(
   );
 }
 
+/** Describes how the statuses differ from those of a complete cluster with this primary. Undefined if they do not. */
+function changeIn(
+  rows: readonly (NodeStatus | undefined)[],
+  nodes: readonly DrillNode[],
+  primary: number,
+): string | undefined {
+  const silent = nodes.find(({ replica }) => !rows.some((row) => row?.replica === replica));
+  if (silent !== undefined) return `node ${silent.replica} did not answer`;
+  return rows[primaryAmong(rows) ?? -1]?.replica === primary ? undefined : `node ${primary} was no longer the primary`;
+}
+
 interface Struck {
   readonly armed: ArmedFault;
   readonly at: number;
@@ -154,6 +165,7 @@ export class HostFaults implements CustomScenario {
    */
   private async strike(stage: Stage, choose: (primary: number) => readonly DrillNode[]): Promise<Struck> {
     const { hosts } = this;
+    let obstacle: string | undefined;
     for (let attempt = 1; attempt <= armingsMax; attempt++) {
       await awaitHealth(hosts, 'before the fault', stage);
       const primary = await stage.cluster.primary();
@@ -162,9 +174,9 @@ export class HostFaults implements CustomScenario {
       const armed = await hosts.arm(this.scenario.fault, replicas);
       this.armed = armed;
       const [rows, troubles] = await Promise.all([stage.cluster.statuses(), hosts.troubles()]);
-      const before = rows.filter((row) => row !== undefined);
-      const isAsChosen = before.length === rows.length && before[primaryAmong(before) ?? -1]?.replica === primary;
-      if (isAsChosen && troubles.length === 0 && stage.signal?.aborted !== true) {
+      obstacle = troubles[0] ?? changeIn(rows, hosts.nodes, primary);
+      if (obstacle === undefined && stage.signal?.aborted !== true) {
+        const before = rows.filter((row) => row !== undefined);
         const at = performance.now();
         await armed.strike();
         const hostNames = targets.map(({ host }) => host).join(', ');
@@ -172,8 +184,9 @@ export class HostFaults implements CustomScenario {
       }
       await armed.end();
     }
+    stage.signal?.throwIfAborted();
     throw new Error(
-      `the cluster changed just before the fault, ${armingsMax} times in a row; check \`kimberlite status\``,
+      `the cluster changed just before the fault, ${armingsMax} times in a row; the last time, ${obstacle}; check \`kimberlite status\``,
     );
   }
 }

@@ -96,7 +96,7 @@ export class NodeWatch {
     while (!this.isStopped) {
       const askedAt = performance.now();
       const silent = cluster.members.map(({ replica }) => replica).filter((id) => isSilent(id, askedAt - silenceMs));
-      const rows = silent.length === 0 ? [] : await cluster.statuses().catch(() => []);
+      const rows = silent.length === 0 ? [] : await cluster.statuses({ isQuick: true }).catch(() => []);
       for (const replica of silent.filter((id) => isSilent(id, askedAt))) {
         const row = rows.find((each) => each?.replica === replica);
         if (row !== undefined) this.saw(row);

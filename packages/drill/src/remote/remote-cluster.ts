@@ -1,4 +1,5 @@
 import { clusterStatus } from '@kimberlite/client';
+import { statusTimeoutMs } from '@kimberlite/tooling';
 import type { ClusterAccess } from '../cluster-access.ts';
 import type { HashesAtOp } from '../hashes.ts';
 import type { NodeStatus } from '../node-status.ts';
@@ -12,6 +13,8 @@ export interface RemoteClusterOptions extends RunningClusterOptions, Pick<Struck
 
 /** How long the nodes may take to catch up. The drill has not started them, so they have only a backlog to apply. */
 const settleMsMax = 60_000;
+/** The time for a node's answer in a quick survey. Other surveys wait as long as `kimberlite status` does. */
+const quickTimeoutMs = 1000;
 
 /** A cluster of which only client endpoints are reachable, possibly one balancer. The drill cannot signal its nodes. */
 export class RemoteCluster implements StruckCluster {
@@ -21,6 +24,8 @@ export class RemoteCluster implements StruckCluster {
   readonly access: ClusterAccess;
   readonly custody: StruckCluster['custody'];
   private readonly options: RemoteClusterOptions;
+  /** Whether the link is too slow for a quick survey, in which healthy nodes would then seem unreachable. */
+  private isDistant = false;
 
   private constructor({ voters, access }: Awaited<ReturnType<typeof findVoters>>, options: RemoteClusterOptions) {
     this.members = voters.map(({ replica }) => ({ replica }));
@@ -32,14 +37,16 @@ export class RemoteCluster implements StruckCluster {
 
   /** Rejects unless every voter answers and is in normal status. */
   static async find(options: RemoteClusterOptions): Promise<RemoteCluster> {
-    return new RemoteCluster(await findVoters(options), options);
+    const cluster = new RemoteCluster(await findVoters(options), options);
+    cluster.isDistant = (await cluster.statuses({ isQuick: true })).includes(undefined);
+    return cluster;
   }
 
-  async statuses(): Promise<(NodeStatus | undefined)[]> {
-    const { replicas } = await clusterStatus(
-      [...this.endpoints, ...this.options.endpoints].filter(isFirst),
-      this.access,
-    );
+  async statuses({ isQuick = false } = {}): Promise<(NodeStatus | undefined)[]> {
+    const { replicas } = await clusterStatus([...this.endpoints, ...this.options.endpoints].filter(isFirst), {
+      ...this.access,
+      timeoutMs: isQuick && !this.isDistant ? quickTimeoutMs : statusTimeoutMs,
+    });
     return this.members.map(({ replica }) => {
       const row = replicas.find((each) => each.replica === replica);
       return row?.reachable === true ? { ...row, adminUrl: row.adminUrl ?? '', members: [] } : undefined;

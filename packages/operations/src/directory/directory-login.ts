@@ -3,7 +3,15 @@ import { createTokenNow } from '@kimberlite/auth/sign-now';
 import { type Role, withTls } from '@kimberlite/base';
 import { type ClusterStatus, clusterStatus } from '@kimberlite/client';
 import { advertisedUrls, andPublicAuthorities } from '@kimberlite/node';
-import { checkToken, type Endpoints, fail, parseEndpoints, readAuthorities, tokenReader } from '@kimberlite/tooling';
+import {
+  checkToken,
+  type Endpoints,
+  fail,
+  parseEndpoints,
+  readAuthorities,
+  statusTimeoutMs,
+  tokenReader,
+} from '@kimberlite/tooling';
 import { relayAction, type RelayTarget } from '../operate.ts';
 import { askDocument, type Asked } from '../sysdump/ask-node.ts';
 import type { ClusterDirectory } from './cluster-directory.ts';
@@ -33,7 +41,6 @@ const ownTokenTtlMs = 2 * 3_600_000;
 const deployTokenTtlMs = 24 * 3_600_000;
 /** How often a command that keeps running signs a new token, and notices a rotated key or CA. */
 const renewMs = 60_000;
-const statusTimeoutMs = 2000;
 
 /**
  * Calls `read` for each name, and skips those for which it throws. A lost or damaged key is a reason to rotate keys, so

@@ -15,7 +15,8 @@ export interface Endpoints {
 /** How long the CLI waits for the first answer of a cluster. */
 export const connectTimeoutMs = 10_000;
 
-const statusTimeoutMs = 2000;
+/** How long the CLI waits for a node's status, including the time to connect. */
+export const statusTimeoutMs = 2000;
 
 /** The advice for endpoints that do not answer. The CLI replaces it where it knows better. */
 export const connectFix =
