@@ -11,7 +11,7 @@ import { repository } from '../../support/files.ts';
 import { accessOf, statusOf } from '../access.ts';
 import { type Lab, labForTest, workstation } from '../lab/lab.ts';
 import { firstUp } from '../production.ts';
-import { installHeapProbe } from './heap-probe.ts';
+import { installHeapProbes } from './heap-probe.ts';
 import { Ledger } from './ledger.ts';
 import { addOffice } from './office.ts';
 import { Report } from './report.ts';
@@ -47,7 +47,7 @@ async function goLive(report: Report): Promise<Stage & { readonly ledger: Ledger
     lab.startAcme(),
     lab.startBucket(),
     startServices(workstation),
-    ...lab.hosts.map(installHeapProbe),
+    ...lab.hosts.map(installHeapProbes),
   ]);
   addOffice(app);
   lab.directory = app.path;
