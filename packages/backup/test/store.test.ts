@@ -3,9 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fc, test as property } from '@fast-check/vitest';
 import { CliFailure, UsageFailure } from '@kimberlite/tooling';
+import { generateHybridIdentity } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { LocalFiles } from '../src/archive/local-files.ts';
 import { directoryStore } from '../src/objects/directory-store.ts';
+import { withKeys } from '../src/objects/encryption.ts';
 import { generateKeyFile, parseKeyFile } from '../src/objects/key-file.ts';
 import { parseS3Url, s3Url } from '../src/objects/location.ts';
 import { joined, neverAborted as signal, type ObjectStore } from '../src/objects/object-store.ts';
@@ -106,6 +108,15 @@ property.prop([fc.array(fc.tuple(fc.uint8Array({ maxLength: 70 }), fc.nat(70)), 
     expected.length,
     expected.subarray(start),
   ]);
+});
+
+test('a key file may hold a classic and a post-quantum key, and either decrypts', async () => {
+  const store = newStore();
+  const using = async (text: string) => withKeys(store, await parseKeyFile('key', Buffer.from(text)));
+  const hybrid = await generateHybridIdentity();
+  await (await using(keyText + hybrid)).write('object', [Buffer.from('secret')], signal);
+  for (const text of [keyText, hybrid])
+    expect((await joined((await using(text)).read('object', signal))).toString()).toBe('secret');
 });
 
 test('a key file may be saved by any editor', async () => {
