@@ -30,6 +30,8 @@ export interface Stage {
   readonly registers: number;
   /** How long a pause or a partition lasts at least; each scenario has its own default. */
   readonly pauseMs?: number;
+  /** The load of `noisy-tenant`, as a multiple of an ordinary busy tenant. */
+  readonly noise?: number;
   readonly signal?: AbortSignal;
 }
 

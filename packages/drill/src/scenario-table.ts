@@ -16,7 +16,7 @@ import {
   slowNetwork,
 } from './scenarios/network.ts';
 import { noisyFunctions } from './scenarios/noisy-tenant/function-noise.ts';
-import { judgeDisturbance, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
+import { judgeDisturbance, noiseDefault, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
 import { powerCut } from './scenarios/power-cut.ts';
 import { oldSnapshot, steadyView } from './scenarios/old-snapshot.ts';
 import { coldStart, rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
@@ -111,7 +111,7 @@ export const scenarios = {
   ...rigged('overload', overload, machine, 'send the primary more requests than it can queue'),
   ...rigged(
     'noisy-tenant',
-    noisyTenant({ scale: 10, judge: judgeDisturbance }),
+    (stage, round) => noisyTenant({ scale: stage.noise ?? noiseDefault, judge: judgeDisturbance })(stage, round),
     { functions: noisyFunctions },
     "flood the cluster from one tenant, and measure another's delays",
   ),

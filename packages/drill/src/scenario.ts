@@ -71,6 +71,11 @@ export interface RoundsOptions {
    * @default 10000 for `pause-primary`, 0 for `kill-primary`, 4000 for partitions
    */
   readonly pauseMs?: number;
+  /**
+   * The load of `noisy-tenant`, as a multiple of an ordinary busy tenant.
+   * @default 10
+   */
+  readonly noise?: number;
   /** Called with each line of progress output. */
   readonly onProgress?: (line: string) => void;
   /** Called once the cluster is up. The observer is stopped before the cluster closes. */
@@ -192,13 +197,13 @@ async function drillWith(
   const { signal, tenantId, rig } = options;
   const aborted = signal === undefined ? {} : { signal };
   const { endpoints, access = {} } = cluster;
-  const { clients = 4, concurrency = 8, pauseMs } = options;
+  const { clients = 4, concurrency = 8, pauseMs, noise } = options;
   const load = new Load({ endpoints, access, tenantId, clients, concurrency, registers, ...aborted });
   const probes = endpoints.map((endpoint) => new Probe(endpoint, { access, registers, tenantId }));
   const mixed = options.workload === 'mixed' ? new MixedWorkload({ endpoints, access, tenantId, ...aborted }) : null;
-  const pause = pauseMs === undefined ? {} : { pauseMs };
+  const sizes = { ...(pauseMs !== undefined && { pauseMs }), ...(noise !== undefined && { noise }) };
   const own = rig && { rig, ...(rig.dataBytes > 0 && { stored: new StoredData(rig, rig.dataBytes) }) };
-  const stage: LoadedStage = { users, cluster, load, tenantId, mixed, probes, registers, ...aborted, ...pause, ...own };
+  const stage: LoadedStage = { users, cluster, load, tenantId, mixed, probes, registers, ...aborted, ...sizes, ...own };
   let observer: Observer | undefined;
   try {
     await untilAborted(prepare(stage, options), signal);

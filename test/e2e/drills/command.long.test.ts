@@ -35,6 +35,13 @@ describe('--all', () => {
   });
 });
 
+it('--noise sets the load of noisy-tenant', async () => {
+  const run = place.drill('noisy-tenant', '--noise', '1', '--rounds', '1', '--rate', '200', '--json');
+  await run.ended;
+  // The delays depend on the machine. The report describes the load whether they pass or not.
+  expect(run.out).toContain('beside 1010 timers, 10000 expiries');
+});
+
 describe('a drill on a running cluster', () => {
   it("kills the primary, and leaves the cluster's tenants unchanged", async () => {
     const dev = await startDev(join(place.path, 'dev'), await freeBasePort());

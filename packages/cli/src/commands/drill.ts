@@ -19,6 +19,7 @@ import {
   type DrillName,
   hasApplication,
   ignoresEndpoints,
+  noiseDefault,
   notTested,
   ownClusterAdvice,
   planDrills,
@@ -161,6 +162,11 @@ function addLoadOptions(command: Command): void {
       '--rate <n>',
       `limit the plain workload to this many calls a second (default: ${rateBesideApplication} beside an application, ${remoteRateDefault} with --cluster and for transfer and observe with --endpoints, else no limit)`,
       wholeNumber('--rate', rateMin, 1_000_000),
+    )
+    .option(
+      '--noise <n>',
+      `lower the load of noisy-tenant to that of this many busy tenants (default: ${noiseDefault})`,
+      wholeNumber('--noise', 1, noiseDefault),
     );
 }
 

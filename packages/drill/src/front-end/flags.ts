@@ -24,6 +24,7 @@ export interface DrillFlags extends ApplicationFlags {
   readonly rounds?: number;
   readonly acknowledged?: number;
   readonly rate?: number;
+  readonly noise?: number;
   readonly dataMib?: number;
   readonly cacheMib?: number;
   readonly out?: string;
@@ -108,6 +109,10 @@ export function chooseScenarios(given: string | undefined, flags: DrillFlags): r
   refuseIf(
     flags.fileSystem !== undefined && !names.includes('power-cut'),
     '--file-system applies only to power-cut and --all.',
+  );
+  refuseIf(
+    flags.noise !== undefined && !names.includes('noisy-tenant'),
+    '--noise applies only to noisy-tenant, and to --all on scratch clusters.',
   );
   if (scenario === 'observe') checkObserve(flags);
   else {

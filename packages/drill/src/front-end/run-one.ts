@@ -67,7 +67,7 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
     nodes: nodesFor(name, flags),
     ...(run.application && { rounds: flags.rounds ?? applicationRounds }),
     ...given({ out: run.out, from: run.from, secure: flags.secure, fileSystem: flags.fileSystem }),
-    ...given({ dataBytes: bytesOf(flags.dataMib), cacheBytes: bytesOf(flags.cacheMib) }),
+    ...given({ dataBytes: bytesOf(flags.dataMib), cacheBytes: bytesOf(flags.cacheMib), noise: flags.noise }),
   };
   const { kept, ...measured } = await runDrill(isOfTable ? name : transferScenario(run.handOver), {
     ...options,

@@ -20,6 +20,8 @@ export interface NoisyTenantOptions {
   readonly judge: (seen: Disturbance) => readonly string[];
 }
 
+export const noiseDefault = 10;
+
 const delayMsMax = 500;
 /**
  * The allowed delay, as a multiple of one bulk write's time. A timer takes a commit and a delivery. Each can wait for a
