@@ -36,10 +36,12 @@ describe('--all', () => {
 });
 
 it('--noise sets the load of noisy-tenant', async () => {
-  const run = place.drill('noisy-tenant', '--noise', '1', '--rounds', '1', '--rate', '200', '--json');
+  const page = join(place.path, 'report.html');
+  const run = place.drill('noisy-tenant', '--noise=2', '--rounds=1', '--rate=200', '--report', page, '--json');
   await run.ended;
   // The delays depend on the machine. The report describes the load whether they pass or not.
-  expect(run.out).toContain('beside 1010 timers, 10000 expiries');
+  expect(run.out).toContain('beside 2020 timers, 20000 expiries');
+  expect(readFileSync(page, 'utf8')).toMatch(/Noise \(busy tenants\)(<[^>]*>)+2</);
 });
 
 describe('a drill on a running cluster', () => {

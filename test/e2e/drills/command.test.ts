@@ -98,7 +98,7 @@ describe('a drill does not start', () => {
     ['kill-all --command true', 'WrongUsage', 'apply only to observe'],
     ['kill-all --from old.js', 'WrongUsage', '--from applies only to rolling-upgrade'],
     ['kill-all --noise 2', 'WrongUsage', '--noise applies only to noisy-tenant'],
-    ['noisy-tenant --noise 11', 'WrongUsage', '--noise must be a whole number'],
+    ['noisy-tenant --noise 1', 'WrongUsage', '--noise must be a whole number'],
     ['--all --from old.js', 'WrongUsage', 'old.js is not a file'],
     ['rolling-upgrade', 'WrongUsage', 'needs an older build'],
     ['observe', 'WrongUsage', 'Select it with --endpoints'],

@@ -106,7 +106,7 @@ function releaseParts(files: readonly string[]): Part[] {
   const ordinary = files.filter((path) => !['release', 'hosts'].includes(groupOf(path)));
   const sampled = ordinary.filter((path) => /TEST_ALL_CASES|\/sample\.ts'/.test(readText(path)));
   // Without a rate, the load saturates two cores. Under the full noise, five nodes wait so long for a core that
-  // `noisy-tenant` would judge the host.
+  // `noisy-tenant` would measure the host's scheduler instead of the cluster.
   // `--all` skips `power-cut` where it cannot mount, but naming it makes that a failure.
   const drills = (nodes: number, rate: number, noise: number): Part =>
     release(

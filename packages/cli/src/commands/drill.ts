@@ -64,6 +64,8 @@ const rateMin = 50;
 const sizeMibMax = 262_144;
 /** The number of users is limited, because each has connections of its own, all in one process. */
 const usersMax = 1_000;
+/** With less noise, the noisy tenant has too few rows for the bulk write whose time sets the limit on delays. */
+const noiseMin = 2;
 
 export function addDrill(program: Command, context: Context): void {
   const command = withCredentials(withJson(program.command('drill')))
@@ -165,8 +167,8 @@ function addLoadOptions(command: Command): void {
     )
     .option(
       '--noise <n>',
-      `lower the load of noisy-tenant to that of this many busy tenants (default: ${noiseDefault})`,
-      wholeNumber('--noise', 1, noiseDefault),
+      `give noisy-tenant the data, timers and subscriptions of this many busy tenants (${noiseMin} to ${noiseDefault}; default: ${noiseDefault})`,
+      wholeNumber('--noise', noiseMin, noiseDefault),
     );
 }
 

@@ -59,6 +59,7 @@ export function settingsOf(environment: DrillEnvironment, scenario: string, flag
     ['Workload', rate === undefined ? flags.workload : `${flags.workload}, ${limit}`],
     ['Stored data (MiB)', flags.dataMib?.toString()],
     ['Cache (MiB)', flags.cacheMib?.toString()],
+    ['Noise (busy tenants)', flags.noise?.toString()],
     ['Upgrade from', flags.from],
     ['Command', flags.command],
     ['Repair command', flags.repairCommand],
