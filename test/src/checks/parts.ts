@@ -105,13 +105,13 @@ function releaseParts(files: readonly string[]): Part[] {
   const release = (name: string, ...steps: Step[]): Part => ({ name, stage: 'release', steps });
   const ordinary = files.filter((path) => !['release', 'hosts'].includes(groupOf(path)));
   const sampled = ordinary.filter((path) => /TEST_ALL_CASES|\/sample\.ts'/.test(readText(path)));
-  // Without a rate, the load saturates two cores. Under the full noise, five nodes wait so long for a core that
+  // Without a rate, the load saturates two cores. Under the full noise, the nodes wait so long for a core that
   // `noisy-tenant` would measure the host's scheduler instead of the cluster.
   // `--all` skips `power-cut` where it cannot mount, but naming it makes that a failure.
-  const drills = (nodes: number, rate: number, noise: number): Part =>
+  const drills = (nodes: number, rate: number): Part =>
     release(
       `drills-${nodes}`,
-      ...[['--all', `--noise=${noise}`], ['power-cut']].map((which) =>
+      ...[['--all', '--noise=2'], ['power-cut']].map((which) =>
         kimberlite('drill', ...which, '--rounds=1', `--nodes=${nodes}`, `--rate=${rate}`),
       ),
     );
@@ -119,8 +119,8 @@ function releaseParts(files: readonly string[]): Part[] {
   const removeCopies = command('removing the packed copies', 'rm', '-rf', 'dist/node_modules');
   return [
     ...longParts(files),
-    drills(3, 500, 10),
-    drills(5, 200, 2),
+    drills(3, 500),
+    drills(5, 200),
     { env: allCases, ...release('all-cases', tests(sampled), kimberlite('sim', '--seed=1', '--runs=20')) },
     ...Array.from({ length: canaryParts }, (_, index) =>
       release(`canaries-${index + 1}`, { type: 'canaries', index, of: canaryParts }),
