@@ -6,6 +6,7 @@ import { createCluster } from '../../support/cluster.ts';
 import { repository } from '../../support/files.ts';
 
 const tenantId = 104;
+const holdMs = 3_000;
 const wait = { timeout: 60_000, interval: 20 };
 const products = { columns: { sku: 'text', name: 'text', cents: 'int', stock: 'int' }, primaryKey: ['sku'] };
 const orders = {
@@ -17,7 +18,7 @@ test('the shop sells an item once, and its timer and live lists survive a killed
   const cluster = await createCluster({
     secure: true,
     settings: { functions: join(repository, 'docs/examples/shop/shop.ts'), logLevel: 'warn' },
-    environment: () => ({ SHOP_HOLD_MS: '3000' }),
+    environment: () => ({ SHOP_HOLD_MS: `${holdMs}` }),
   });
   onTestFinished(cluster.destroy);
   cluster.startAll();
@@ -41,8 +42,28 @@ test('the shop sells an item once, and its timer and live lists survive a killed
       return { api: client.api, shown: () => live.getSnapshot().value?.map(({ name, state }) => `${name} ${state}`) };
     }),
   );
-  const primary = await cluster.primary();
-  const attempts = await Promise.all(users.map(({ api }) => api.order({ sku: 'pot' })));
+  const stocks = async () => (await shop.table('products').query()).rows.map(({ stock }) => stock);
+  const openOrders = async () => (await shop.table('orders').query({ where: { state: 'open' } })).rows.length;
+  const lists = () => users.map(({ shown }) => shown());
+
+  // Undo and repeat a pair of orders that takes longer than the hold. The first order may have expired by then, and the
+  // second rightly succeeds.
+  async function orderTogether(triesLeft: number) {
+    const primary = await cluster.primary();
+    const sentMs = performance.now();
+    const attempts = await Promise.all(users.map(({ api }) => api.order({ sku: 'pot' })));
+    if (performance.now() - sentMs < holdMs) return { primary, attempts };
+    expect(triesLeft, 'every pair of orders took longer than the hold').toBeGreaterThan(0);
+    expect(attempts.map(({ ok }) => ok)).toContain(true);
+    expect(await openOrders()).toBeLessThan(2);
+    await expect.poll(lists, wait).toEqual(attempts.map(({ ok }) => (ok ? ['Teapot expired'] : [])));
+    expect(await stocks()).toEqual([1, 20]);
+    await shop.table('orders').deleteWhere({ state: 'expired' });
+    await expect.poll(lists, wait).toEqual([[], []]);
+    return orderTogether(triesLeft - 1);
+  }
+
+  const { primary, attempts } = await orderTogether(4);
   await cluster.signal(primary, 'SIGKILL');
   expect(attempts.map(({ ok }) => ok).sort()).toEqual([false, true]);
   const [winner, loser] = attempts[0].ok ? users : users.toReversed();
@@ -53,7 +74,7 @@ test('the shop sells an item once, and its timer and live lists survive a killed
   expect(winner.shown()).toEqual(['Teapot expired']);
 
   await expect.poll(loser.shown, wait).toEqual(['Teapot expired']);
-  expect((await shop.table('products').query()).rows.map(({ stock }) => stock)).toEqual([1, 20]);
+  expect(await stocks()).toEqual([1, 20]);
   cluster.start(primary);
   await cluster.converged(180_000);
 }, 300_000);

@@ -40,10 +40,11 @@ test('a row of an idle cluster expires by itself, and not early', async () => {
 });
 
 test('a row expires though the primary that armed its timer is gone', async () => {
+  const askedMs = performance.now();
   await rows().insert({ id: 2 }, { ttlMs: 3000 });
   const killed = await killPrimary();
-  expect(await isGone(2)).toBe(false);
   await until('the row has expired', () => isGone(2));
+  expect(performance.now() - askedMs).toBeGreaterThanOrEqual(3000);
   cluster.start(killed);
   await cluster.converged();
 });

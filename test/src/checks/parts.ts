@@ -105,8 +105,8 @@ function releaseParts(files: readonly string[]): Part[] {
   const release = (name: string, ...steps: Step[]): Part => ({ name, stage: 'release', steps });
   const ordinary = files.filter((path) => !['release', 'hosts'].includes(groupOf(path)));
   const sampled = ordinary.filter((path) => /TEST_ALL_CASES|\/sample\.ts'/.test(readText(path)));
-  // Without a rate, the load saturates two cores. Under the full noise, the nodes wait so long for a core that
-  // `noisy-tenant` would measure the host's scheduler instead of the cluster.
+  // Limit the rate and the noise, because the default load saturates two cores. The delays that `noisy-tenant` measures
+  // would then include long waits for a core.
   // `--all` skips `power-cut` where it cannot mount, but naming it makes that a failure.
   const drills = (nodes: number, rate: number): Part =>
     release(
