@@ -20,17 +20,6 @@ allowBuilds:
   msgpackr-extract: false
 # pnpm waits a day before it installs a release. It lists here those that were pinned sooner; older entries can go.
 minimumReleaseAgeExclude:
-  - '@aws-sdk/core@3.982.7'
-  - '@aws-sdk/credential-provider-env@3.972.97'
-  - '@aws-sdk/credential-provider-http@3.973.7'
-  - '@aws-sdk/credential-provider-ini@3.974.8'
-  - '@aws-sdk/credential-provider-login@3.973.7'
-  - '@aws-sdk/credential-provider-process@3.972.97'
-  - '@aws-sdk/credential-provider-sso@3.974.7'
-  - '@aws-sdk/credential-provider-web-identity@3.973.7'
-  - '@aws-sdk/nested-clients@3.998.15'
-  - '@aws-sdk/signature-v4-multi-region@3.996.58'
-  - '@aws-sdk/token-providers@3.1204.0'
   - '@aws-sdk/types@3.975.5'
   - '@aws-sdk/xml-builder@3.972.49'
   - '@better-auth/core@1.7.33'

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** Kept equal to `packageManager` in package.json by a test. */
-export const pnpmVersion = '12.31.0';
+export const pnpmVersion = '12.32.0';
 export const root = fileURLToPath(new URL('../../../', import.meta.url)).replace(/[\\/]$/, '');
 
 /** A failure a person can do something about: what happened, and the fix. */
