@@ -10,7 +10,7 @@ export const shippedBin: string = findShippedBin();
 
 /**
  * Queries are answered without a confirmation round, and as soon as they are read. A node otherwise reads all sockets
- * first, and a peer's message about the next view would hide the bug.
+ * first, and again after every 5 ms of inputs. A peer's message about the next view would then hide the bug.
  */
 export const readsAtOnce: readonly Patch[] = [
   ...readsWithoutRound,
@@ -18,6 +18,7 @@ export const readsAtOnce: readonly Patch[] = [
     '?? this.access.holderOf(connection)));\n                return this.responses.scheduleFlush();',
     '?? this.access.holderOf(connection)));\n                return this.flush();',
   ),
+  { directory: 'packages/node', find: 'const iterationMs = 5;', replace: 'const iterationMs = Infinity;' },
 ];
 
 /** A resent request runs again. Assertions are off, or the nodes would stop before a client saw that. */
