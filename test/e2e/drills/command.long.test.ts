@@ -8,7 +8,7 @@ import { freeBasePort } from '../../support/ports.ts';
 import { until } from '../../support/wait.ts';
 import { DrillPlace } from './drill-place.ts';
 
-vi.setConfig({ testTimeout: 180_000 });
+vi.setConfig({ testTimeout: 600_000 });
 
 let place: DrillPlace;
 beforeEach(() => {

@@ -19,7 +19,7 @@ import {
 
 // One short round of a scenario for each way of injecting faults. `kimberlite drill --all` runs them all.
 
-vi.setConfig({ testTimeout: 600_000 });
+vi.setConfig({ testTimeout: 900_000 });
 
 const scratch = mkdtempSync(join(tmpdir(), 'kimberlite-scenarios-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
@@ -35,6 +35,9 @@ const short = (more: Partial<ScenarioOptions> = {}): ScenarioOptions => ({
   ...more,
 });
 
+/** Each restart waits for 100 reads. Calls are slow during a flood, so too few at once would look like a stall. */
+const besideFlood = { clients: 1, concurrency: 8 };
+
 describe('a drill passes, with evidence of its fault', () => {
   it.each<[ScenarioName, Partial<ScenarioOptions>, RegExp]>([
     ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
@@ -47,7 +50,7 @@ describe('a drill passes, with evidence of its fault', () => {
     ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
     [
       'web-flood',
-      { clients: 1, concurrency: 2 },
+      besideFlood,
       /[1-9]\d* slow downloads.* started [1-9]\d* actions; [1-9]\d* moved.* [1-9]\d* sign-ins succeeded/,
     ],
   ])('%s %j', async (name, options, evidence) => {
@@ -102,7 +105,7 @@ describe('a drill fails', () => {
 
   it('when a stopping primary aborts its started actions', async () => {
     const bin = patchedCopy(join(scratch, 'actions'), abortsStartedActions);
-    const report = await runScenario('web-flood', short({ bin, clients: 1, concurrency: 2 }));
+    const report = await runScenario('web-flood', short({ bin, ...besideFlood }));
     expect(report.problems).toEqual([expect.stringContaining('started actions ran again')]);
   });
 

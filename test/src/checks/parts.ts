@@ -88,6 +88,8 @@ function longParts(files: readonly string[]): Part[] {
   return [...new Set(long.map(releasePartOf))].sort().flatMap((name): Part | Part[] => {
     const own = long.filter((path) => releasePartOf(path) === name);
     const env = name === 'hosts-soak' ? { TEST_SOAK_MINUTES: '60', ...allCases } : allCases;
+    // One drill can saturate two cores, so these files run one at a time.
+    if (name === 'long-drills') return { name, stage: 'release', env, steps: own.map((path) => tests([path])) };
     if (name !== 'hosts-drills') return { name, stage: 'release', env, steps: [tests(own)] };
     // Its two tests take half an hour each. The second pattern also selects any test that is added.
     return ['on 5 hosts', '^(?!.*on 5 hosts)'].map((pattern, index) => ({
